@@ -1,4 +1,4 @@
-"""How channels and silences are doing, as their lists tell it."""
+"""The status of channels and silences in their lists."""
 
 from typing import Any
 
@@ -14,7 +14,7 @@ from tocsin.store.port.alerts import Delivery
 CHANNEL = {"kind": "webhook", "settings": {"url": "https://hooks.example/alerts"}}
 
 
-async def test_a_channel_tells_what_it_was_told_last(api: Api) -> None:
+async def test_a_channel_shows_its_last_delivery(api: Api) -> None:
     for name in ("ops", "quiet"):
         await api.ask("PUT", f"/api/v1/channels/{name}", status=201, json=CHANNEL)
     for minute, error in ((1, None), (2, "no response")):
@@ -45,7 +45,7 @@ async def test_a_channel_tells_what_it_was_told_last(api: Api) -> None:
         ({"enabled": False, "ends_at": NOW + HOUR}, False, None, None),
     ],
 )
-async def test_a_silence_says_whether_it_holds(
+async def test_a_silence_shows_whether_it_is_active(
     api: Api, given: dict[str, Any], active: bool, until: int | None, next_at: int | None
 ) -> None:
     sent = {name: format_instant(at) if name != "enabled" else at for name, at in given.items()}
@@ -78,7 +78,7 @@ async def test_a_recurring_silence_is_not_next_before_it_starts(api):
     assert (found["active"], found["next_at"]) == (False, "2098-01-01T22:00:00Z")
 
 
-async def test_a_dry_run_tells_what_would_be_and_stores_nothing(api: Api) -> None:
+async def test_a_dry_run_returns_the_result_and_stores_nothing(api: Api) -> None:
     where, dry = "/api/v1/rules/loud", {"dry_run": "true"}
     made = (await api.ask("PUT", where, status=201, json={"failures": 2}, params=dry)).json()
     assert (made["failures"], made["version"]) == (2, 1)

@@ -25,7 +25,7 @@ async def api(store: Store) -> AsyncIterator[Guarded]:
         yield made
 
 
-async def test_whoever_changes_something_is_told_of(api: Guarded) -> None:
+async def test_each_change_is_audited_with_its_actor(api: Guarded) -> None:
     made = await api.make(role="editor", name="ci")
     client = api.client(made["key"])
     job = (await client.post(JOBS, json={**JOB, "name": "a", "tags": ["x"]})).json()
@@ -81,7 +81,7 @@ async def test_a_batch_is_one_entry(api: Guarded) -> None:
     assert entry["after"] == {"count": 3, "ids": [job["id"] for job in answer.json()["items"]]}
 
 
-async def test_a_call_that_is_tried_out_is_told_of_before_it_is_made(
+async def test_a_test_call_is_audited_before_it_is_made(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     async def refuse(_: object) -> None:
@@ -103,7 +103,7 @@ async def test_a_call_that_is_tried_out_is_told_of_before_it_is_made(
         assert len(api.api.tried) == 1
 
 
-async def test_what_changed_nothing_is_not_told_of(api: Guarded) -> None:
+async def test_a_request_without_effect_is_not_audited(api: Guarded) -> None:
     await api.api.create(name="a")
     before = await log(api)
     await api.api.ask("PUT", f"{JOBS}/a", json=JOB)
@@ -120,7 +120,7 @@ async def test_what_changed_nothing_is_not_told_of(api: Guarded) -> None:
     ]
 
 
-async def test_keys_are_told_of_without_what_opens_them(api: Guarded) -> None:
+async def test_keys_are_audited_without_their_secrets(api: Guarded) -> None:
     made = await api.make(name="ci", role="editor", namespace="team", expires_in="1h")
     path = f"{KEYS}/{made['id']}"
     rotated = (await api.api.ask("POST", f"{path}/rotate", json={"overlap": "0s"})).json()
@@ -229,7 +229,7 @@ async def test_the_log_is_exported_as_csv_without_formulas(api: Guarded) -> None
     assert json.loads(rows[0]["after"].removeprefix("'")) == entries[0]["after"]
 
 
-async def test_who_reaches_one_namespace_sees_what_was_done_there(api: Guarded) -> None:
+async def test_a_key_of_one_namespace_sees_its_audit_entries(api: Guarded) -> None:
     headers = {"Tocsin-Namespace": "team"}
     await api.api.client.post(JOBS, json=JOB, headers=headers)
     await api.api.create(name="elsewhere")
@@ -241,6 +241,6 @@ async def test_who_reaches_one_namespace_sees_what_was_done_there(api: Guarded) 
     assert {one["namespace"] for one in (await team.get(AUDIT)).json()["items"]} == {"team"}
 
 
-def test_nothing_changes_what_the_log_says() -> None:
+def test_no_route_modifies_the_audit_log() -> None:
     methods = {method for method, path, _ in ROUTES if path.startswith(AUDIT)}
     assert methods == {"GET"}

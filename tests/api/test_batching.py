@@ -1,4 +1,4 @@
-"""What holds while batches of jobs are made, and after them."""
+"""Garbage collection and memory during and after batches of jobs."""
 
 import gc
 import os
@@ -13,7 +13,7 @@ from tocsin.api.jobs import batching
 from tocsin.api.jobs.batching import SWITCH_INTERVAL, tune_for_batch
 
 
-async def test_while_any_batch_lasts_no_cycles_are_collected() -> None:
+async def test_garbage_collection_pauses_during_a_batch() -> None:
     usual = sys.getswitchinterval()
     with tune_for_batch():
         with tune_for_batch():
@@ -24,7 +24,7 @@ async def test_while_any_batch_lasts_no_cycles_are_collected() -> None:
     assert sys.getswitchinterval() == pytest.approx(usual)
 
 
-async def test_an_error_ends_the_pause() -> None:
+async def test_an_error_resumes_garbage_collection() -> None:
     with pytest.raises(RuntimeError), tune_for_batch():
         raise RuntimeError
     assert gc.isenabled()
@@ -66,7 +66,7 @@ async def test_memory_is_released_after_a_batch(monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.needs("linux")
-def test_what_was_freed_between_what_is_still_used_is_given_back() -> None:
+def test_fragmented_free_memory_is_released() -> None:
     pieces = [bytearray(60_000) for _ in range(2_000)]
     kept = pieces[::20]  # the C library gives back by itself what is at the end
     del pieces

@@ -73,7 +73,9 @@ async def preview(api, schedule, after, count=5):
         ),
     ],
 )
-async def test_schedules_that_people_ask_for(api, calendar, schedule, description, expected):
+async def test_common_business_schedules_give_the_expected_fire_times(
+    api, calendar, schedule, description, expected
+):
     await api.ask("PUT", OFFICE, status=201, json=calendar)
     schedule = {"calendar": "office"} | schedule
     found = await preview(api, schedule, expected[0], 2)

@@ -32,7 +32,7 @@ async def test_credentials_go_in_and_never_come_out(api: Api) -> None:
     assert (await stored(api))["headers"] == HOOK["headers"]
 
 
-async def test_what_is_hidden_stays_as_it_is_when_it_is_sent_back(api: Api) -> None:
+async def test_a_masked_value_that_is_sent_back_keeps_the_secret(api: Api) -> None:
     channel = {"kind": "webhook", "settings": HOOK}
     shown = (await api.ask("PUT", f"{CHANNELS}/ops", json=channel, status=201)).json()
     changed = {"kind": "webhook", "settings": shown["settings"], "default": False}
@@ -43,7 +43,7 @@ async def test_what_is_hidden_stays_as_it_is_when_it_is_sent_back(api: Api) -> N
     assert again["version"] == 2, "nothing has changed"
 
 
-async def test_settings_are_named_where_they_are_wrong(api: Api) -> None:
+async def test_invalid_settings_are_named(api: Api) -> None:
     for channel, field in (
         ({"kind": "pigeon"}, "kind"),
         ({"kind": "webhook"}, "settings.url"),

@@ -66,7 +66,7 @@ async def test_a_check_is_a_monitor(api: Api) -> None:
     assert (monitor["grace"], monitor["longest_run"]) == ("1h", "1h")
 
 
-async def test_a_check_that_says_nothing_has_the_defaults(api: Api) -> None:
+async def test_a_check_without_fields_has_the_defaults(api: Api) -> None:
     made = await make(api)
     assert (made["timeout"], made["grace"]) == (86_400, 3_600)
 
@@ -164,14 +164,14 @@ async def test_a_body_may_be_sent_as_a_form_as_their_examples_do(api: Api) -> No
         ([], "is not an object"),
     ],
 )
-async def test_what_is_refused_is_explained(api: Api, body: object, error: str) -> None:
+async def test_a_rejected_request_is_explained(api: Api, body: object, error: str) -> None:
     found = await ask(api, "POST", ALL, 400, json=body)
     assert found["error"] == f"json validation error: {error}"
     assert await ask(api, "GET", ALL) == {"checks": []}
 
 
 @pytest.mark.parametrize("field", [{"schedule": "every day"}, {"schedule": "* * * * *", "tz": "X"}])
-async def test_a_schedule_that_is_none_is_refused(api: Api, field: dict[str, str]) -> None:
+async def test_an_invalid_schedule_is_refused(api: Api, field: dict[str, str]) -> None:
     assert "schedule." in (await ask(api, "POST", ALL, 400, json=field))["error"]
 
 
@@ -184,7 +184,7 @@ async def test_a_body_that_is_no_json_is_refused(api: Api, content: bytes) -> No
 
 
 @pytest.mark.parametrize("field", ["name", "slug", "tags", "timeout", "grace"])
-async def test_a_check_that_is_alike_is_changed(api: Api, field: str) -> None:
+async def test_a_check_that_matches_the_unique_fields_is_updated(api: Api, field: str) -> None:
     other = {"name": "Other", "slug": "other", "tags": "prod", "timeout": 60, "grace": 120}
     await make(api, **other)
     given = {**BACKUPS, "slug": "backups"}
@@ -194,7 +194,7 @@ async def test_a_check_that_is_alike_is_changed(api: Api, field: str) -> None:
     assert len((await ask(api, "GET", ALL))["checks"]) == 2
 
 
-async def test_without_what_is_unique_a_new_one_is_made(api: Api) -> None:
+async def test_without_unique_fields_a_new_check_is_created(api: Api) -> None:
     await make(api, **BACKUPS)
     second = await make(api, **BACKUPS)
     assert second["name"] == "Backups"
@@ -286,13 +286,13 @@ async def test_a_check_with_a_manual_resume_stays_paused(api: Api) -> None:
     assert await ask(api, "POST", f"{where(made)}/resume", 409) == {"error": "check is not paused"}
 
 
-async def test_a_deleted_check_is_answered_a_last_time(api: Api) -> None:
+async def test_deleting_a_check_returns_it(api: Api) -> None:
     made = await make(api, **BACKUPS)
     assert await ask(api, "DELETE", where(made)) == made
     await ask(api, "GET", where(made), 404)
 
 
-async def test_pings_are_listed_with_what_came_along(api: Api) -> None:
+async def test_pings_are_listed_with_their_details(api: Api) -> None:
     made = await make(api, **BACKUPS)
     run = "123e4567-e89b-12d3-a456-426614174000"
     await ping(api, made, f"/start?rid={run}")

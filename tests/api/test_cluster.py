@@ -1,4 +1,4 @@
-"""The nodes as the API shows them, and figures that many nodes make together."""
+"""The nodes in the API, and statistics across nodes."""
 
 from collections.abc import Sequence
 from dataclasses import replace
@@ -40,7 +40,7 @@ async def join(api: Api, *nodes: Node) -> Sequence[Node]:
     return await api.store.nodes()
 
 
-async def test_before_any_node_has_joined(api: Api) -> None:
+async def test_the_cluster_is_empty_before_any_node_joins(api: Api) -> None:
     assert await api.get(CLUSTER) == {
         "now": format_instant(NOW),
         "this": {"name": "node-a", "incarnation": "inc-a"},
@@ -53,7 +53,7 @@ async def test_before_any_node_has_joined(api: Api) -> None:
     }
 
 
-async def test_a_node_with_all_it_says(api: Api) -> None:
+async def test_a_node_is_shown_with_its_lease_load_and_clock(api: Api) -> None:
     load = {
         "held": 431,
         "max_held": 20_000,
@@ -92,7 +92,7 @@ async def test_a_node_with_all_it_says(api: Api) -> None:
     ]
 
 
-async def test_many_nodes_by_name_with_one_that_has_lapsed(api: Api) -> None:
+async def test_nodes_are_listed_by_name_including_lapsed_ones(api: Api) -> None:
     load = {"held": 10, "max_held": 100, "in_flight": 2, "max_in_flight": 50, "waiting_results": 1}
     *_, c = await join(
         api,
@@ -141,7 +141,7 @@ async def test_a_lease_lapses_at_the_instant_at_which_others_may_revoke_it() -> 
         {"a_word_of_a_later_version": 1},
     ],
 )
-async def test_a_load_of_another_version_harms_nobody(api: Api, load: Any) -> None:
+async def test_an_unknown_load_format_is_shown_as_unreported(api: Api, load: Any) -> None:
     await join(api, a_node("inc-a", load=load), a_node("inc-b", load={"held": 3}))
     shown = await api.get(CLUSTER)
     first = shown["nodes"][0]
@@ -163,7 +163,7 @@ async def test_a_node_without_a_lease_says_so() -> None:
     assert [one["this"] for one in shown["nodes"]] == [False]
 
 
-async def test_a_store_that_does_not_answer() -> None:
+async def test_an_unavailable_store_returns_503() -> None:
     async def fail(_: str) -> None:
         raise StoreUnavailable("gone")
 
@@ -173,11 +173,11 @@ async def test_a_store_that_does_not_answer() -> None:
     assert answer.headers["retry-after"]
 
 
-async def test_it_takes_no_parameters(api: Api) -> None:
+async def test_the_cluster_route_takes_no_parameters(api: Api) -> None:
     assert await api.problems("GET", f"{CLUSTER}?name=a") == [("name", "unknown_parameter")]
 
 
-async def test_the_example_is_one(api: Api) -> None:
+async def test_the_openapi_example_matches_the_schema(api: Api) -> None:
     TypeAdapter(ClusterOut).validate_python(EXAMPLE, strict=True, extra="forbid")
     operation = (await api.get("/api/openapi.json"))["paths"][CLUSTER]["get"]
     # FastAPI leaves out of examples what is null.
@@ -195,7 +195,7 @@ class TestFiguresOfManyNodes:
         )
         return (await api.store.claim(request, plan_fires)).claims
 
-    async def test_each_writes_its_own_and_all_are_shown(self, api: Api) -> None:
+    async def test_statistics_add_up_the_counts_of_all_nodes(self, api: Api) -> None:
         await join(api, a_node("inc-a"), a_node("inc-b"))
         for number in range(5):
             await api.create(name=f"job-{number}", schedule={"every": "1m"},
@@ -221,7 +221,7 @@ class TestFiguresOfManyNodes:
         assert [(one["succeeded"], one["failed"]) for one in stats["minutes"]] == [(4, 1)]
         assert (await api.get("/healthz"))["failed"] == 1
 
-    async def test_what_a_node_has_done_stays_when_it_is_gone(self, api: Api) -> None:
+    async def test_the_counts_of_a_node_remain_after_it_leaves(self, api: Api) -> None:
         await join(api, a_node("inc-a"), a_node("inc-b"))
         await api.create(name="report", schedule={"every": "1m"})
         for incarnation in ("inc-a", "inc-b"):

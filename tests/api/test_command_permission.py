@@ -54,7 +54,7 @@ async def test_every_write_needs_the_permission(site, method, path, body):
     assert await site.api.get(JOBS) != before
 
 
-async def test_only_an_admin_key_gains_it_by_listing_all_older_actions(site):
+async def test_only_an_admin_key_gains_the_permission_by_listing_all_older_actions(site):
     older = [
         "read",
         "trigger",

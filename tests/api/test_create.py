@@ -52,7 +52,7 @@ FULL: dict[str, Any] = {
 """The job of the design document, every field written out."""
 
 
-async def test_the_least_job_is_answered_with_every_default(api: Api) -> None:
+async def test_a_minimal_job_is_returned_with_every_default(api: Api) -> None:
     answer = await api.ask("POST", JOBS, status=201, json=JOB)
     job = answer.json()
     assert re.fullmatch(r"[0-9a-f]{8}-[0-9a-f]{4}-7[0-9a-f]{3}-[89ab][0-9a-f]{3}-.{12}", job["id"])
@@ -112,7 +112,7 @@ async def test_the_whole_job_comes_back_as_it_was_sent(api: Api) -> None:
     assert await api.get(f"{JOBS}/nightly-report") == job
 
 
-async def test_what_is_null_has_its_default(api: Api) -> None:
+async def test_null_fields_get_their_defaults(api: Api) -> None:
     nulls = dict.fromkeys(
         ("name", "description", "retry", "misfire", "overlap", "delivery", "success", "tags",
          "metadata")
@@ -156,7 +156,7 @@ async def test_a_service_has_defaults_of_its_own() -> None:
         ({"every": "59s"}, "schedule.every"),
     ],
 )
-async def test_what_fires_more_often_than_the_server_takes_is_refused(
+async def test_a_schedule_below_the_minimum_interval_is_rejected(
     schedule: dict[str, Any], field: str
 ) -> None:
     store = InMemory()
@@ -200,7 +200,9 @@ async def test_durations_are_normalised(api: Api, given: Any, shown: str) -> Non
         {"log": "{{ job_name }} is due"},
     ],
 )
-async def test_targets(api: Api, target: dict[str, Any]) -> None:
+async def test_each_form_of_target_is_accepted_and_returned(
+    api: Api, target: dict[str, Any]
+) -> None:
     job = await api.create(target=target)
     expected = {**target, "method": target["method"].upper()} if "method" in target else target
     assert {name: job["target"][name] for name in target} == expected
@@ -221,7 +223,7 @@ async def test_a_job_without_a_fire_to_come_is_refused(api: Api) -> None:
     assert "no future run" in answer.json()["detail"]
 
 
-async def test_others_hear_of_it(api: Api) -> None:
+async def test_creating_a_job_publishes_an_event(api: Api) -> None:
     job = await api.create(schedule={"every": "1h", "jitter": "30m"}, name="jittery")
     (news,) = api.news
     assert isinstance(news, JobsChanged)
@@ -256,7 +258,7 @@ class TestBatch:
         assert isinstance(news, JobsChanged)
         assert (len(news.jobs), news.due_at) == (10, NOW + 15 * MINUTE)
 
-    async def test_a_job_of_a_batch_is_answered_as_it_is_shown_later(self, api: Api) -> None:
+    async def test_a_job_of_a_batch_is_returned_as_it_is_shown_later(self, api: Api) -> None:
         jobs = [
             JOB | {"name": "plain"},
             JOB | {"name": "quoted", "description": 'say "{}"'},
@@ -266,12 +268,14 @@ class TestBatch:
         for item in answer.json()["items"]:
             assert await api.get(f"{JOBS}/{item['id']}") == item
 
-    async def test_more_than_one_slice(self, api: Api) -> None:
+    async def test_a_batch_of_several_slices_keeps_its_order(self, api: Api) -> None:
         jobs = [{**JOB, "name": f"job-{n}"} for n in range(451)]
         answer = await api.ask("POST", f"{JOBS}:batch", status=201, json={"jobs": jobs})
         assert [item["name"] for item in answer.json()["items"]] == [j["name"] for j in jobs]
 
-    async def test_all_or_nothing_with_problems_by_index(self, api: Api) -> None:
+    async def test_an_invalid_batch_stores_nothing_and_reports_problems_by_index(
+        self, api: Api
+    ) -> None:
         jobs = [
             {**JOB, "name": "fine"},
             {**JOB, "name": "Not Fine"},
@@ -283,7 +287,7 @@ class TestBatch:
         assert (await api.get(JOBS))["items"] == []
         assert api.news == []
 
-    async def test_taken_and_repeated_names(self, api: Api) -> None:
+    async def test_taken_and_repeated_names_are_a_conflict(self, api: Api) -> None:
         await api.create(name="taken")
         jobs = [{**JOB, "name": name} for name in ("new", "taken", "twice", "twice")]
         answer = await api.ask("POST", f"{JOBS}:batch", status=409, json={"jobs": jobs})
@@ -308,19 +312,19 @@ class TestBatch:
             ({"jobs": [1]}, ("jobs.0", "type")),
         ],
     )
-    async def test_the_shape_of_a_batch(
+    async def test_a_malformed_batch_is_rejected(
         self, api: Api, body: Any, problem: tuple[str, str]
     ) -> None:
         assert await api.problems("POST", f"{JOBS}:batch", json=body) == [problem]
 
-    async def test_its_length_is_bounded(self) -> None:
+    async def test_the_batch_size_is_bounded(self) -> None:
         async with serving(InMemory(), max_batch=3) as api:
             problems = await api.problems("POST", f"{JOBS}:batch", json={"jobs": [JOB] * 4})
         assert problems == [("jobs", "too_long")]
 
 
 class TestCapacity:
-    async def test_too_many_jobs(self) -> None:
+    async def test_a_job_beyond_the_count_limit_is_rejected(self) -> None:
         limits = StorageLimits(max_jobs=1, max_bytes=1_000_000)
         async with serving(InMemory(), limits=limits) as api:
             await api.create()
@@ -330,7 +334,7 @@ class TestCapacity:
         assert 'tocsin_capacity_rejections_total{limit="jobs"} 1.0' in text
         assert 'tocsin_capacity_used{limit="jobs"} 1.0' in text
 
-    async def test_too_many_bytes_by_an_edit(self) -> None:
+    async def test_an_edit_beyond_the_byte_limit_is_rejected(self) -> None:
         limits = StorageLimits(max_jobs=10, max_bytes=1_000)
         async with serving(InMemory(), limits=limits) as api:
             job = await api.create()

@@ -68,7 +68,7 @@ async def test_202_means_running_until_the_result_arrives(lab):
         (504, "wait", RUNNING),
     ],
 )
-async def test_other_responses(quick, status, on_silence, outcome):
+async def test_a_response_other_than_202_decides_the_outcome(quick, status, on_silence, outcome):
     await quick.create({"on_silence": on_silence})
     quick.status = status
     assert await quick.outcome(await quick.trigger()) == outcome
@@ -177,7 +177,9 @@ async def test_time_without_any_node_is_not_silence(lab):
     ("deferred", "reports", "outcome"),
     [({}, False, ("pending", None, ["lost"])), ({}, True, RUNNING), (WAITING, False, RUNNING)],
 )
-async def test_a_node_that_dies_during_the_call(quick, deferred, reports, outcome):
+async def test_after_a_node_dies_in_a_call_the_outcome_depends_on_reports(
+    quick, deferred, reports, outcome
+):
     async def die(_):
         raise NodeDied
 

@@ -72,7 +72,7 @@ async def test_yesterdays_success_and_a_manual_run_do_not_count_but_a_retry_does
 
 
 @pytest.mark.parametrize("fate", ["fails", "hangs", "is paused", "is skipped", "is cancelled"])
-async def test_it_is_skipped_after_its_wait_and_names_the_parent(site, fate):
+async def test_a_child_is_skipped_after_its_wait_and_names_the_parent(site, fate):
     await site.job("load", "0 1 * * *", **ONCE)
     await site.job("report", after=["load"], wait="4h")
     verb = {"is paused": "pause", "is skipped": "skip", "is cancelled": "cancel"}.get(fate)
@@ -212,7 +212,7 @@ async def test_edits_and_pauses_apply_to_a_waiting_run(site):
     assert await site.outcomes("paused") == [("cancelled", "paused")]
 
 
-async def test_a_rescheduled_parent_is_paired_anew_and_its_last_run_still_counts(site):
+async def test_a_rescheduled_parent_is_paired_again_and_its_last_run_still_counts(site):
     await site.job("load", "0 1 * * *")
     await site.job("report", "30 8 * * *", after=["load"])
     await site.go("12T01:00")
@@ -427,7 +427,7 @@ async def test_overlapping_runs_of_a_monitor_count_for_their_own_times(site, new
 
 
 @pytest.mark.parametrize("own_channel", [False, True])
-async def test_a_child_joins_an_acknowledged_incident_unless_others_must_hear_of_it(
+async def test_a_child_joins_an_acknowledged_incident_unless_others_must_be_notified(
     site, own_channel
 ):
     if own_channel:

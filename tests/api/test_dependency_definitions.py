@@ -50,7 +50,7 @@ def actions(steps):
         ({"after": ["load"], "wait": "32d"}, "wait", "out of range"),
     ],
 )
-async def test_a_mistake_is_refused_with_its_field_and_cure(site, fields, field, words):
+async def test_a_mistake_is_refused_with_its_field_and_fix(site, fields, field, words):
     await site.job("load", "0 1 * * *")
     await site.monitor("feed")
     answer = await site.api.ask("POST", JOBS, status=422, json={"name": "report", **LOG, **fields})

@@ -1,4 +1,4 @@
-"""The short way to routes with a fixed path: the same checks, the same errors."""
+"""Direct routes for fixed paths apply the same checks and errors as the router."""
 
 import pytest
 from fastapi import FastAPI
@@ -14,7 +14,7 @@ def application() -> FastAPI:
     return create_api(make_api(InMemory()).context)
 
 
-def test_it_leads_to_fixed_paths_only() -> None:
+def test_only_fixed_paths_have_direct_routes() -> None:
     routes = direct_routes(application())
     assert ("POST", JOBS) in routes
     assert ("POST", f"{JOBS}:batch") in routes
@@ -23,7 +23,7 @@ def test_it_leads_to_fixed_paths_only() -> None:
     assert ("GET", JOBS) not in routes
 
 
-async def test_what_is_asked_for_by_its_path_never_sees_the_router(
+async def test_a_direct_route_bypasses_the_router(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     passed: list[str] = []
@@ -44,7 +44,7 @@ async def test_what_is_asked_for_by_its_path_never_sees_the_router(
     assert passed == [f"{JOBS}/{job['id']}", JOBS]
 
 
-async def test_errors_are_answered_the_same() -> None:
+async def test_a_direct_route_returns_the_same_errors_as_the_router() -> None:
     async with guarded(InMemory()) as api:
         refused = await api.anonymous.post(JOBS, json=JOB)
         assert refused.status_code == 401
@@ -59,7 +59,9 @@ async def test_errors_are_answered_the_same() -> None:
         assert elsewhere.status_code in {404, 405}
 
 
-async def test_a_surprise_is_logged_and_tells_nothing(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_unexpected_error_is_logged_and_not_disclosed(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     async with guarded(InMemory()) as api:
 
         async def broken(*_: object, **__: object) -> None:

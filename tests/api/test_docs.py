@@ -25,12 +25,12 @@ async def document(shared: Api) -> dict[str, Any]:
     return found
 
 
-async def test_it_is_openapi_3_1(document: dict[str, Any]) -> None:
+async def test_the_document_is_openapi_3_1(document: dict[str, Any]) -> None:
     assert document["openapi"] == "3.1.0"
     assert document["info"]["title"] == "Tocsin"
 
 
-async def test_every_route_of_the_issue_is_there(document: dict[str, Any]) -> None:
+async def test_the_core_routes_are_documented(document: dict[str, Any]) -> None:
     found = {
         f"{method.upper()} {path}" for path, item in document["paths"].items() for method in item
     }
@@ -65,7 +65,7 @@ async def test_every_route_of_the_issue_is_there(document: dict[str, Any]) -> No
     }
 
 
-async def test_every_reference_leads_somewhere(document: dict[str, Any]) -> None:
+async def test_every_reference_resolves(document: dict[str, Any]) -> None:
     text = str(document)
     for name in set(re.findall(r"#/components/schemas/(\w+)", text)):
         assert name in document["components"]["schemas"]
@@ -130,7 +130,7 @@ async def test_every_known_field_is_in_the_document(document: dict[str, Any]) ->
 
 
 class TestPage:
-    async def test_everything_it_loads_is_served_here(self, shared: Api) -> None:
+    async def test_the_docs_page_loads_only_local_assets(self, shared: Api) -> None:
         page = await shared.ask("GET", "/api/docs")
         assert page.headers["content-type"].startswith("text/html")
         assert "default-src 'self'" in page.headers["content-security-policy"]
@@ -141,14 +141,14 @@ class TestPage:
             assert (await shared.ask("GET", f"/api/{path}")).content
         assert "<script>" not in page.text  # the policy forbids it
 
-    async def test_it_asks_no_other_host(self, shared: Api) -> None:
+    async def test_the_docs_page_contacts_no_other_host(self, shared: Api) -> None:
         script = (await shared.ask("GET", "/api/docs/start.js")).text
         assert "validatorUrl: null" in script
         assert "http" not in script
         styles = (await shared.ask("GET", "/api/docs/swagger-ui.css")).text
         assert not re.search(r"url\(['\"]?https?:", styles)
 
-    async def test_it_shows_the_document(self, shared: Api) -> None:
+    async def test_the_docs_page_shows_the_document(self, shared: Api) -> None:
         shown = await shared.get("/api/docs/openapi.json")
         document = await shared.get(DOCUMENT)
         assert shown["paths"] == document["paths"]

@@ -1,4 +1,4 @@
-"""Places that the egress guard would never let be called are refused when a job is saved."""
+"""Destinations that the egress guard always blocks are rejected when a job is saved."""
 
 import pytest
 
@@ -24,7 +24,7 @@ DEFAULTS = JobDefaults(check_host=EgressRules.parse(allow="10.0.0.1:8080").why_h
         *("http://\uff11\uff12\uff17.1/", "http://127.0.0.1/{{ job_id }}"),
     ],
 )
-async def test_a_forbidden_place_is_refused(store: Store, url: str) -> None:
+async def test_a_forbidden_destination_is_refused(store: Store, url: str) -> None:
     async with serving(store, defaults=DEFAULTS) as api:
         answer = await api.ask("POST", JOBS, status=422, json={**JOB, "target": {"url": url}})
         assert answer.json()["errors"][0]["field"] == "target.url"
@@ -34,12 +34,12 @@ async def test_a_forbidden_place_is_refused(store: Store, url: str) -> None:
 @pytest.mark.parametrize(
     "url", ["https://example.com/", "http://10.0.0.1:8080/", "http://8.8.8.8/", "http://intern/"]
 )
-async def test_other_places_are_not(store: Store, url: str) -> None:
+async def test_an_allowed_destination_is_accepted(store: Store, url: str) -> None:
     async with serving(store, defaults=DEFAULTS) as api:
         await api.create(target={"url": url})
 
 
-async def test_a_job_cannot_be_turned_to_a_forbidden_place(store: Store) -> None:
+async def test_an_edit_to_a_forbidden_destination_is_rejected(store: Store) -> None:
     async with serving(store, defaults=DEFAULTS) as api:
         job = await api.create()
         patch = {"target": {"url": "http://127.0.0.1/"}}

@@ -1,4 +1,4 @@
-"""Server-sent events: what is told, resumed, filtered and dropped."""
+"""Server-sent events: content, resumption, filters and limits."""
 
 import asyncio
 import json
@@ -72,7 +72,7 @@ def _at_once(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class TestLog:
-    async def test_from_now_on(self, bus: Bus, log: EventLog) -> None:
+    async def test_a_new_reader_gets_only_later_events(self, bus: Bus, log: EventLog) -> None:
         bus.publish(started())
         reader = Reader(log)
         await reader.begin()
@@ -88,7 +88,9 @@ class TestLog:
         }
         await reader.close()
 
-    async def test_what_an_execution_shows(self, bus: Bus, log: EventLog) -> None:
+    async def test_an_execution_event_has_its_outcome_and_timing(
+        self, bus: Bus, log: EventLog
+    ) -> None:
         failed = build.execution(
             JOB,
             state=State.FAILED,
@@ -139,7 +141,7 @@ class TestLog:
         assert log.last_id == "boot-5"
 
     @pytest.mark.parametrize("seen", range(6))
-    async def test_it_goes_on_after_the_last_one_seen(
+    async def test_a_reader_resumes_after_its_last_event_id(
         self, bus: Bus, log: EventLog, seen: int
     ) -> None:
         for number in range(5):
@@ -178,21 +180,23 @@ class TestLog:
         (event,) = await Reader(log, f"boot-{last - 13}").next()
         assert event["event"] == "reset"
 
-    async def test_started_calls_share_what_is_bounded(self, bus: Bus, log: EventLog) -> None:
+    async def test_merged_start_events_stay_bounded(self, bus: Bus, log: EventLog) -> None:
         for number in range(1_000):
             bus.publish(started(number))
         assert sum(len(batch) for batch in log._batches) <= 10 + 2 * eventlog._MAX_MERGED_ROWS
         found = await Reader(log, "boot-990").next()
         assert [one["id"] for one in found] == [f"boot-{n}" for n in range(991, 1_001)]
 
-    async def test_a_batch_larger_than_the_ring(self, bus: Bus, log: EventLog) -> None:
+    async def test_a_batch_larger_than_the_ring_keeps_its_newest_events(
+        self, bus: Bus, log: EventLog
+    ) -> None:
         bus.publish(JobsChanged(change="created", jobs=[JOB] * 25))
         assert log.last_id == "boot-25"
         assert len(await Reader(log, "boot-15").next()) == 10
         (event,) = await Reader(log, "boot-14").next()
         assert event["event"] == "reset"
 
-    async def test_a_slow_reader_is_told_and_dropped(self, bus: Bus, log: EventLog) -> None:
+    async def test_a_slow_reader_is_notified_and_dropped(self, bus: Bus, log: EventLog) -> None:
         reader = Reader(log)
         await reader.begin()
         for _ in range(30):
@@ -248,7 +252,7 @@ class TestLog:
             ({"job": JOB.id, "types": parse_event_types(["job"])}, ["job.created"]),
         ],
     )
-    async def test_filters(
+    async def test_filters_select_the_events_of_a_reader(
         self, bus: Bus, log: EventLog, wanted: dict[str, Any], expected: list[str]
     ) -> None:
         bus.publish(JobsChanged(change="created", jobs=[JOB]))
@@ -262,7 +266,7 @@ class TestLog:
         found = await Reader(log, "boot-0", **wanted).next()
         assert [one["event"] for one in found] == expected
 
-    async def test_silence_is_broken_by_comments(self, log: EventLog) -> None:
+    async def test_an_idle_stream_gets_keepalive_comments(self, log: EventLog) -> None:
         stream = log.read(None, EventSubscription())
         with manual_clock() as clock:
             chunks = [await clock.run(anext(stream)) for _ in range(3)]
@@ -291,7 +295,7 @@ class TestLog:
 
 
 class TestRoute:
-    async def test_a_stream(self) -> None:
+    async def test_the_route_streams_job_and_execution_events(self) -> None:
         async with serving(InMemory()) as api:
             async with streaming(api, EVENTS) as request:
                 job = await api.create(name="report", schedule={"every": "1m"})
@@ -308,7 +312,7 @@ class TestRoute:
             assert json.loads(found[0]["data"])["id"] == job["id"]
 
     @pytest.mark.parametrize("by_query", [True, False])
-    async def test_resuming(self, by_query: bool) -> None:
+    async def test_the_route_resumes_from_last_event_id(self, by_query: bool) -> None:
         async with serving(InMemory()) as api:
             for name in ("a", "b", "c"):
                 await api.create(name=name)
@@ -333,7 +337,7 @@ class TestRoute:
             assert answer.json()["code"] == "too_many_readers"
             assert "retry-after" in answer.headers
 
-    async def test_one_key_cannot_take_the_places_of_all(
+    async def test_one_key_cannot_take_every_reader_slot(
         self, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(eventlog, "MAX_READERS_PER_KEY", 2)
@@ -393,7 +397,7 @@ class TestRoute:
         assert len(log._wakers) == 0
 
 
-def test_words() -> None:
+def test_event_type_groups_expand_and_unknown_ones_are_rejected() -> None:
     assert parse_event_types(["job", "execution"]) == frozenset(TYPES)
     with pytest.raises(ValueError, match="jobs"):
         parse_event_types(["job", "jobs"])
@@ -415,7 +419,7 @@ LARGE = replace(SMALL, response=ResponseExcerpt(excerpt="x" * 4_096, truncated=T
         ({"input": {"brought": "along"}}, False),
     ],
 )
-def test_what_is_kept_for_an_event_is_small_and_tells_the_same(
+def test_a_compacted_execution_renders_the_same_event(
     fields: dict[str, Any], as_it_is: bool
 ) -> None:
     execution = build.execution(JOB, NOW, state=State.SUCCEEDED, **fields)

@@ -21,7 +21,7 @@ TRIGGER = f"{REPORT}/trigger"
 
 
 class TestTrigger:
-    async def test_it_is_answered_with_the_new_execution(self, api: Api) -> None:
+    async def test_a_trigger_returns_the_new_execution(self, api: Api) -> None:
         job = await api.create(name="report")
         answer = await api.ask("POST", TRIGGER, status=202)
         execution = answer.json()
@@ -58,19 +58,19 @@ class TestTrigger:
         assert isinstance(news, ExecutionsChanged)
         assert [one.id for one in news.executions] == [execution["id"]]
 
-    async def test_the_schedule_goes_on_as_before(self, api: Api) -> None:
+    async def test_a_trigger_leaves_the_schedule_unchanged(self, api: Api) -> None:
         job = await api.create(name="report")
         await api.ask("POST", TRIGGER, status=202)
         after = await api.get(REPORT)
         assert (after["next_fire_at"], after["version"]) == (job["next_fire_at"], 1)
         assert after["last_execution"]["trigger"] == "manual"
 
-    async def test_each_is_another_execution(self, api: Api) -> None:
+    async def test_each_trigger_creates_another_execution(self, api: Api) -> None:
         await api.create(name="report")
         ids = {(await api.ask("POST", TRIGGER, status=202)).json()["id"] for _ in range(3)}
         assert len(ids) == 3
 
-    async def test_it_may_bring_a_body(self, api: Api) -> None:
+    async def test_a_trigger_accepts_a_body(self, api: Api) -> None:
         await api.create(name="report")
         body = {"body": {"rows": [1, 2], "text": "{{ not a placeholder }}"}}
         execution = (await api.ask("POST", TRIGGER, status=202, json=body)).json()
@@ -86,7 +86,9 @@ class TestTrigger:
             ({"body": "x" * 262_143}, ("body", "too_long")),
         ],
     )
-    async def test_its_body_is_checked(self, api: Api, body: Any, problem: tuple[str, str]) -> None:
+    async def test_a_trigger_body_is_validated(
+        self, api: Api, body: Any, problem: tuple[str, str]
+    ) -> None:
         await api.create(name="report")
         assert await api.problems("POST", TRIGGER, json=body) == [problem]
 
@@ -110,7 +112,7 @@ class TestTrigger:
         assert (await api.get(REPORT))["status"] == "completed"
         await api.ask("POST", TRIGGER, status=202)
 
-    async def test_a_cancelled_one_may_not(self, api: Api) -> None:
+    async def test_a_cancelled_job_cannot_be_triggered(self, api: Api) -> None:
         await api.create(name="report")
         await api.ask("POST", f"{REPORT}/cancel")
         answer = await api.ask("POST", TRIGGER, status=409)
@@ -125,7 +127,7 @@ class TestTrigger:
             ("replace", "pending", None, False),
         ],
     )
-    async def test_overlap(
+    async def test_a_trigger_follows_the_overlap_policy(
         self, api: Api, overlap: str, state: str, reason: str | None, queued: bool
     ) -> None:
         await api.create(name="report", overlap=overlap)
@@ -142,7 +144,7 @@ class TestTrigger:
 
 
 class TestShown:
-    async def test_an_execution_with_its_attempts(self, api: Api) -> None:
+    async def test_an_execution_is_returned_with_its_attempts(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1m"})
         api.clock.now = NOW + MINUTE
         (claim,) = await api.claim()
@@ -213,7 +215,7 @@ class TestShown:
             if name not in {"attempts", "latest_attempt"}
         }
 
-    async def test_an_id_in_capitals(self, api: Api) -> None:
+    async def test_an_uppercase_id_is_accepted(self, api: Api) -> None:
         await api.create(name="report")
         made = (await api.ask("POST", TRIGGER, status=202)).json()
         assert await api.get(f"{EXECUTIONS}/{made['id'].upper()}") == made
@@ -222,7 +224,7 @@ class TestShown:
 
 
 class TestCancel:
-    async def test_a_pending_one(self, api: Api) -> None:
+    async def test_a_pending_execution_is_cancelled(self, api: Api) -> None:
         await api.create(name="report")
         made = (await api.ask("POST", TRIGGER, status=202)).json()
         path = f"{EXECUTIONS}/{made['id']}"
@@ -232,7 +234,7 @@ class TestCancel:
         assert await api.get(path) == ended
         assert (await api.ask("POST", f"{path}/cancel")).json() == ended
 
-    async def test_a_claimed_one_is_told_with_its_owner(self, api: Api) -> None:
+    async def test_cancelling_a_claimed_execution_notifies_its_owner(self, api: Api) -> None:
         await api.create(name="report")
         made = (await api.ask("POST", TRIGGER, status=202)).json()
         await api.claim()
@@ -241,7 +243,7 @@ class TestCancel:
         assert isinstance(news, ExecutionsChanged)
         assert [(one.id, one.owner) for one in news.executions] == [(made["id"], "inc-a")]
 
-    async def test_one_that_has_ended(self, api: Api) -> None:
+    async def test_cancelling_an_ended_execution_is_a_conflict(self, api: Api) -> None:
         await api.create(name="report")
         await api.ask("POST", TRIGGER, status=202)
         (run,) = await api.run()
@@ -250,7 +252,7 @@ class TestCancel:
 
 
 class TestRetry:
-    async def test_the_same_again_as_a_new_one(self, api: Api) -> None:
+    async def test_a_retry_creates_a_new_execution_with_the_same_input(self, api: Api) -> None:
         await api.create(name="report", retry={"max_attempts": 1})
         await api.ask("POST", TRIGGER, status=202, json={"body": {"n": 1}})
         (run,) = await api.run(ok=False)
@@ -266,13 +268,13 @@ class TestRetry:
         assert stored.input == {"n": 1}
         assert (await api.get(f"{EXECUTIONS}/{run.id}"))["state"] == "failed"
 
-    async def test_one_that_has_not_ended(self, api: Api) -> None:
+    async def test_retrying_a_live_execution_is_a_conflict(self, api: Api) -> None:
         await api.create(name="report")
         made = (await api.ask("POST", TRIGGER, status=202)).json()
         answer = await api.ask("POST", f"{EXECUTIONS}/{made['id']}/retry", status=409)
         assert answer.json()["code"] == "not_final"
 
-    async def test_of_a_cancelled_job(self, api: Api) -> None:
+    async def test_retrying_an_execution_of_a_cancelled_job_is_a_conflict(self, api: Api) -> None:
         await api.create(name="report")
         await api.ask("POST", TRIGGER, status=202)
         (run,) = await api.run()
@@ -280,7 +282,7 @@ class TestRetry:
         answer = await api.ask("POST", f"{EXECUTIONS}/{run.id}/retry", status=409)
         assert answer.json()["code"] == "wrong_status"
 
-    async def test_a_skipped_one(self, api: Api) -> None:
+    async def test_a_skipped_execution_can_be_retried(self, api: Api) -> None:
         await api.create(name="report", overlap="skip")
         await api.ask("POST", TRIGGER, status=202)
         skipped = (await api.ask("POST", TRIGGER, status=202)).json()
@@ -316,13 +318,13 @@ class TestLists:
             if cursor is None:
                 return found
 
-    async def test_newest_first_page_by_page(self, api: Api, history: list[str]) -> None:
+    async def test_executions_are_paged_newest_first(self, api: Api, history: list[str]) -> None:
         assert await self.ids(api) == history
         for limit in (1, 5, 12, 13):
             assert await self.ids(api, limit=limit) == history
         assert await self.ids(api, limit=5, sort="fire_time") == history[::-1]
 
-    async def test_of_a_job(self, api: Api, history: list[str]) -> None:
+    async def test_executions_are_filtered_by_job(self, api: Api, history: list[str]) -> None:
         job = await api.get(REPORT)
         of_report = await self.ids(api, f"{REPORT}/executions", limit=3)
         assert len(of_report) == 10
@@ -331,7 +333,9 @@ class TestLists:
         assert set(of_report) < set(history)
         await api.ask("GET", f"{EXECUTIONS}?job=nope", status=404)
 
-    async def test_by_state_and_error(self, api: Api, history: list[str]) -> None:
+    async def test_executions_are_filtered_by_state_and_error(
+        self, api: Api, history: list[str]
+    ) -> None:
         failed = await self.ids(api, state="failed")
         assert len(failed) == 5
         assert await self.ids(api, error_kind="http_status", limit=2) == failed
@@ -341,7 +345,7 @@ class TestLists:
             api, f"{REPORT}/executions", state="succeeded"
         )
 
-    async def test_by_fire_time(self, api: Api, history: list[str]) -> None:
+    async def test_executions_are_filtered_by_fire_time(self, api: Api, history: list[str]) -> None:
         span = {
             "since": format_instant(NOW + 3 * MINUTE),
             "until": format_instant(NOW + 6 * MINUTE),
@@ -356,7 +360,7 @@ class TestLists:
 
 
 class TestStatus:
-    async def test_of_a_job(self, api: Api) -> None:
+    async def test_job_status_shows_live_executions_and_the_last_results(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1m"}, retry={"max_attempts": 1})
         api.clock.now += MINUTE
         (failed,) = await api.run(ok=False)
@@ -374,7 +378,7 @@ class TestStatus:
         assert status["last_failed"]["id"] == failed.id
 
 
-async def test_ids_by_hand_come_from_job_time_and_key(api: Api) -> None:
+async def test_ids_of_manual_runs_come_from_job_time_and_key(api: Api) -> None:
     job = await api.create(name="report")
     sent = {"headers": {"Idempotency-Key": "k"}}
     made = (await api.ask("POST", TRIGGER, status=202, **sent)).json()

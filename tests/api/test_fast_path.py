@@ -1,4 +1,4 @@
-"""Pings on a real socket: the short way answers and stores as the long one does."""
+"""Pings on a real socket: the fast path responds and stores as the router does."""
 
 import asyncio
 import gc
@@ -71,7 +71,7 @@ async def ask(port: int, text: str) -> bytes:
 
 
 @pytest.mark.parametrize("trusted", [[], ["127.0.0.1"]])
-async def test_both_ways_agree_byte_for_byte(
+async def test_fast_path_and_router_agree_byte_for_byte(
     api: Api, clock: ManualClock, trusted: list[str]
 ) -> None:
     by_long: list[Ping] = []

@@ -1,4 +1,4 @@
-"""Requests that come at the same time share a commit; each is answered for itself."""
+"""Concurrent requests share a commit, and each gets its own response."""
 
 import asyncio
 from typing import Any
@@ -19,7 +19,7 @@ async def ask_all(api: Api, *asked: dict[str, Any]) -> list[httpx.Response]:
     return list(await asyncio.gather(*map(ask, asked)))
 
 
-async def test_each_gets_its_own_job(api: Api) -> None:
+async def test_each_concurrent_request_gets_its_own_job(api: Api) -> None:
     answers = await ask_all(api, *({"name": f"job-{number}"} for number in range(50)))
     for number, answer in enumerate(answers):
         assert answer.status_code == 201
@@ -28,7 +28,7 @@ async def test_each_gets_its_own_job(api: Api) -> None:
     assert api.changes() == ["created"] * 50
 
 
-async def test_what_is_refused_leaves_its_companions_alone(api: Api) -> None:
+async def test_a_rejected_request_does_not_affect_its_group(api: Api) -> None:
     await api.create(name="taken")
     answers = await ask_all(
         api, {"name": "a"}, {"name": "taken"}, {"name": "B"}, {"name": "c"}, {"tags": ["x"]}
@@ -57,7 +57,7 @@ async def test_one_key_makes_one_job(api: Api) -> None:
     assert len((await api.get(JOBS))["items"]) == 3
 
 
-async def test_one_key_with_two_bodies(api: Api) -> None:
+async def test_one_key_with_two_bodies_rejects_one_request(api: Api) -> None:
     answers = await ask_all(
         api,
         {"Idempotency-Key": "k", "name": "a"},
@@ -70,7 +70,7 @@ async def test_one_key_with_two_bodies(api: Api) -> None:
     assert refused["code"] == "idempotency_key_reused"
 
 
-async def test_batches_and_puts_come_along(api: Api) -> None:
+async def test_concurrent_batches_puts_and_creates_all_succeed(api: Api) -> None:
     batch, put, single = await asyncio.gather(
         api.client.post(f"{JOBS}:batch", json={"jobs": [{**JOB, "name": f"b-{n}"} for n in "xyz"]}),
         api.client.put(f"{JOBS}/put", json=JOB),

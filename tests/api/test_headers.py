@@ -1,4 +1,4 @@
-"""What browsers are told about answers, who may call from other pages, and switched-off keys."""
+"""Security headers, cross-origin requests, and running without authentication."""
 
 from dataclasses import replace
 
@@ -22,7 +22,7 @@ EVERYWHERE = {
 @pytest.mark.parametrize(
     "path", ["/healthz", JOBS, "/api/v1/nothing", "/nothing", "/api/docs", "/api/openapi.json"]
 )
-async def test_every_answer_says_what_browsers_must_not_do_with_it(path: str) -> None:
+async def test_every_response_has_security_headers(path: str) -> None:
     async with guarded(InMemory()) as api:
         for client in (api.api.client, api.anonymous):
             answer = await client.get(path)
@@ -33,7 +33,7 @@ async def test_every_answer_says_what_browsers_must_not_do_with_it(path: str) ->
             assert (stored == "no-store") is path.startswith("/api/v1/")
 
 
-async def test_an_error_inside_says_the_same(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_an_internal_error_has_security_headers(monkeypatch: pytest.MonkeyPatch) -> None:
     async with guarded(InMemory()) as api:
 
         async def broken(*_: object) -> None:
@@ -55,7 +55,7 @@ async def test_pages_may_load_their_own_files_only() -> None:
     assert data == "default-src 'none'; frame-ancestors 'none'"
 
 
-async def test_tls_is_insisted_on_where_there_is_tls() -> None:
+async def test_hsts_is_sent_over_tls() -> None:
     async with guarded(InMemory()) as api:
         answer = await api.anonymous.get("https://tocsin.test/healthz")
     assert answer.headers["strict-transport-security"] == "max-age=31536000"
@@ -102,7 +102,7 @@ async def test_pages_of_other_origins_read_nothing_unless_they_are_named() -> No
         ({"Host": "localhost:8080", "Sec-Fetch-Site": "cross-site"}, 403),
     ],
 )
-async def test_with_keys_off_only_this_machine_is_answered_and_no_foreign_page(
+async def test_without_auth_foreign_hosts_and_origins_are_rejected(
     headers: dict[str, str], status: int
 ) -> None:
     async with serving(InMemory(), authenticator=LoopbackAuthenticator()) as api:
@@ -111,7 +111,7 @@ async def test_with_keys_off_only_this_machine_is_answered_and_no_foreign_page(
         assert api.store.rows["jobs"] == (status == 201)  # type: ignore[attr-defined]
 
 
-async def test_with_keys_off_no_other_name_of_this_machine_is_told_more_than_the_verdict() -> None:
+async def test_without_auth_other_host_names_get_no_details() -> None:
     async with serving(InMemory(), authenticator=LoopbackAuthenticator()) as api:
         api.checks[0] = replace(api.checks[0], ok=False, detail="db.internal is not reached")
         for host, told in (("localhost:8080", True), ("rebound.example.com", False)):
@@ -121,7 +121,7 @@ async def test_with_keys_off_no_other_name_of_this_machine_is_told_more_than_the
             assert (health["succeeded"] is not None) == told
 
 
-async def test_with_keys_off_the_session_says_so_loudly() -> None:
+async def test_without_auth_the_session_and_audit_actor_are_anonymous() -> None:
     api = make_api(InMemory(), authenticator=LoopbackAuthenticator())
     async with httpx.AsyncClient(
         transport=api.client._transport,  # type: ignore[arg-type]

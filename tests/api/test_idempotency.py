@@ -1,4 +1,4 @@
-"""The same request, sent again with its key, is answered the same and done once."""
+"""A request that is repeated with its key runs once and gets the same response."""
 
 from typing import Any
 
@@ -46,14 +46,14 @@ async def test_a_refused_request_leaves_its_key_free(api: Api) -> None:
     await api.ask("POST", JOBS, status=201, json=JOB, headers=KEY)
 
 
-async def test_a_name_that_the_first_request_took(api: Api) -> None:
+async def test_a_replay_does_not_conflict_with_its_own_name(api: Api) -> None:
     named = {**JOB, "name": "report"}
     first = await api.ask("POST", JOBS, status=201, json=named, headers=KEY)
     again = await api.ask("POST", JOBS, status=201, json=named, headers=KEY)
     assert again.json() == first.json()
 
 
-async def test_an_instant_that_has_passed_since(api: Api) -> None:
+async def test_a_replay_succeeds_after_its_instant_has_passed(api: Api) -> None:
     at = {**JOB, "schedule": {"at": format_instant(NOW + MINUTE)}}
     first = await api.ask("POST", JOBS, status=201, json=at, headers=KEY)
     api.clock.now += 10 * MINUTE
@@ -109,7 +109,7 @@ async def test_an_execution_is_retried_once(api: Api) -> None:
     assert len((await api.get(EXECUTIONS))["items"]) == 2
 
 
-async def test_a_job_that_was_deleted_since(api: Api) -> None:
+async def test_a_replay_returns_a_job_that_was_deleted_since(api: Api) -> None:
     first = await api.ask("POST", JOBS, status=201, json=JOB, headers=KEY)
     await api.ask("DELETE", f"{JOBS}/{first.json()['id']}", status=204)
     again = await api.ask("POST", JOBS, status=201, json=JOB, headers=KEY)
@@ -122,7 +122,7 @@ async def test_keys_are_bounded(api: Api, key: str) -> None:
     assert await api.problems("POST", JOBS, **sent) == [("Idempotency-Key", "pattern")]
 
 
-async def test_an_absurdly_deep_body_with_a_key(api: Api) -> None:
+async def test_an_absurdly_deep_body_with_a_key_is_rejected(api: Api) -> None:
     deep = b"[" * 400 + b"]" * 400
     headers = {**KEY, "content-type": "application/json"}
     assert await api.problems("POST", JOBS, content=deep, headers=headers) == [("", "too_deep")]

@@ -10,12 +10,12 @@ NOW = 1_767_225_600_000
 
 
 class TestUuid7:
-    def test_version_variant_and_time(self) -> None:
+    def test_an_id_encodes_its_version_variant_and_time(self) -> None:
         made = UUID(Uuid7(lambda: NOW)())
         assert (made.version, made.variant) == (7, "specified in RFC 4122")
         assert made.int >> 80 == NOW
 
-    def test_each_is_greater_although_the_clock_is_corrected(self) -> None:
+    def test_ids_increase_although_the_clock_is_corrected(self) -> None:
         times = [NOW, NOW, NOW + 5, NOW + 4, NOW + 5, NOW + 6, NOW - 1_000] + [NOW + 6] * 5_000
         clock = iter(times)
         new_id = Uuid7(lambda: next(clock))
@@ -27,7 +27,7 @@ class TestUuid7:
         new_id()
         assert UUID(new_id()).int >> 80 == NOW
 
-    def test_counting_up_goes_on_in_the_bits_above(self) -> None:
+    def test_counter_overflow_carries_into_the_higher_bits(self) -> None:
         new_id = Uuid7(lambda: NOW, entropy=lambda size: b"\xff" * size)
         new_id()
         new_id._middle, new_id._low = 6, (1 << 62) - 2
@@ -56,10 +56,10 @@ class TestUuid7:
         ("\0", None),
     ],
 )
-def test_references(text: str, ref: str | None) -> None:
+def test_a_reference_is_parsed_as_an_id_or_a_name(text: str, ref: str | None) -> None:
     assert parse_id_or_name(text) == ref
 
 
-def test_what_looks_like_a_uuid() -> None:
+def test_a_uuid_is_recognized_by_its_format() -> None:
     assert looks_like_uuid("00000000-0000-0000-0000-000000000000")
     assert not looks_like_uuid("00000000-0000-0000-0000-00000000000g")

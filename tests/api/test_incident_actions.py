@@ -148,7 +148,7 @@ async def test_an_incident_has_the_last_success_and_edit(server):
     assert subject["definition_updated_at"] == job["updated_at"]
 
 
-async def test_figures_belong_to_their_namespace(server):
+async def test_statistics_belong_to_their_namespace(server):
     api = server.api
     await fail(api, "payroll", "finance")
     await api.ask("PUT", "/api/v1/monitors/backup?namespace=storage", status=201, json={})

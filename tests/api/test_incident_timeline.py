@@ -200,7 +200,7 @@ async def test_a_long_timeline_says_that_it_lacks_its_oldest_events(api, monkeyp
 
 
 @pytest.mark.parametrize("path", [f"{JOBS}/backup", MONITOR, POOL])
-async def test_what_is_paused_says_by_whom_and_why(server, path):
+async def test_a_paused_resource_shows_who_paused_it_and_why(server, path):
     api, ana = server.api, await server.of(name="ana", role="operator")
     await api.create(name="backup")
     await api.ask("PUT", MONITOR, status=201, json={})

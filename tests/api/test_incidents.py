@@ -1,4 +1,4 @@
-"""Finding incidents, and who was told of them."""
+"""Listing incidents and their notifications."""
 
 from typing import Any
 
@@ -32,27 +32,29 @@ class TestList:
         await api.ask("POST", f"{INCIDENTS}/1/close")
         return job
 
-    async def test_the_newest_come_first(self, api: Api, two: dict[str, Any]) -> None:
+    async def test_the_newest_incidents_come_first(self, api: Api, two: dict[str, Any]) -> None:
         assert await numbers(api) == [2, 1]
 
-    async def test_by_what_is_down(self, api: Api, two: dict[str, Any]) -> None:
+    async def test_incidents_are_filtered_by_subject(self, api: Api, two: dict[str, Any]) -> None:
         assert await numbers(api, subject="import_1") == [2]
         assert await numbers(api, subject=two["id"].upper()) == [2]
         # Neither a part of a name nor a pattern.
         assert await numbers(api, subject="import") == []
         assert await numbers(api, subject="importx1") == []
 
-    async def test_by_severity_and_state(self, api: Api, two: dict[str, Any]) -> None:
+    async def test_incidents_are_filtered_by_severity_and_state(
+        self, api: Api, two: dict[str, Any]
+    ) -> None:
         assert await numbers(api, severity="info") == [1]
         assert await numbers(api, severity="critical") == [2]
         assert await numbers(api, severity="info", open=True) == []
 
-    async def test_a_subject_that_is_no_name(self, api: Api) -> None:
+    async def test_an_invalid_subject_filter_is_rejected(self, api: Api) -> None:
         asked = {"params": {"subject": "%"}}
         assert await api.problems("GET", INCIDENTS, **asked) == [("subject", "pattern")]
 
 
-async def test_who_was_told_of_an_incident(api: Api) -> None:
+async def test_an_incident_lists_its_notifications(api: Api) -> None:
     await api.ask("PUT", "/api/v1/channels/ops", status=201, json=CHANNEL)
     await fail(api, "first")
     await fail(api, "second")

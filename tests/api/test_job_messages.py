@@ -207,7 +207,7 @@ async def test_a_call_shows_no_host_that_its_job_got_later(quick):
     assert (await quick.get(execution))["latest_attempt"]["host"] is None
 
 
-async def test_lists_tell_a_waiting_command_from_a_running_one(lab):
+async def test_lists_distinguish_a_waiting_command_from_a_running_one(lab):
     runner, job = await lab.runner("db-1"), await lab.job()
     running, waiting = await lab.trigger(), await lab.trigger()
     await runner.send(f"{running}.1", "take")

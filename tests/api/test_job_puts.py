@@ -1,4 +1,4 @@
-"""Many jobs put at once, each for itself, and compared with what there is."""
+"""Batch PUT compares and stores each job independently."""
 
 from collections.abc import AsyncIterator, Sequence
 from typing import Any
@@ -38,7 +38,7 @@ def results(items: Sequence[dict[str, Any]]) -> list[tuple[int, str]]:
     return [(one["status"], one.get("result") or one["problem"]["code"]) for one in items]
 
 
-async def test_each_job_is_created_replaced_left_alone_or_refused_for_itself(api: Api) -> None:
+async def test_each_job_is_created_replaced_left_alone_or_refused_independently(api: Api) -> None:
     old = await api.create(name="old")
     await api.create(name="same")
     sent = [
@@ -70,7 +70,7 @@ async def test_each_job_is_created_replaced_left_alone_or_refused_for_itself(api
     assert (await api.get(f"{JOBS}/old"))["tags"] == ["x"]
 
 
-async def test_what_is_written_otherwise_but_means_the_same_is_unchanged(api: Api) -> None:
+async def test_an_equivalent_definition_counts_as_unchanged(api: Api) -> None:
     await api.ask("PUT", "/api/v1/secrets/TOKEN", status=201, json={"value": "correct horse"})
     first = named(
         "a",
@@ -145,7 +145,7 @@ async def test_a_job_without_a_name_is_found_by_its_id(api: Api) -> None:
 
 
 @pytest.mark.parametrize("body", [{}, {"jobs": []}, {"jobs": [JOB], "x": 1}, []])
-async def test_what_is_no_batch_is_refused_whole(api: Api, body: Any) -> None:
+async def test_a_malformed_batch_is_refused_whole(api: Api, body: Any) -> None:
     await api.ask("PUT", BATCH, status=422, json=body)
     await api.ask("POST", COMPARE, status=422, json=body)
 
@@ -170,7 +170,7 @@ async def test_jobs_that_a_key_does_not_see_are_neither_compared_nor_replaced(
     assert results(elsewhere.json()["items"]) == [(201, "created")]
 
 
-async def test_a_viewer_may_compare_and_the_audit_log_tells_who_put(keys: Guarded) -> None:
+async def test_a_viewer_may_compare_and_the_audit_log_records_who_put(keys: Guarded) -> None:
     viewer, editor = await keys.of(), await keys.of(role="editor", name="ci")
     body = {"jobs": [named("a"), named("b")]}
     assert (await viewer.post(COMPARE, json=body)).status_code == 200

@@ -1,4 +1,4 @@
-"""Jobs as lines of JSON: each is stored and answered for itself, while more come in."""
+"""Jobs as lines of JSON: each is stored and acknowledged while more arrive."""
 
 import asyncio
 from collections.abc import Sequence
@@ -30,7 +30,7 @@ async def names(api: Api) -> list[str]:
 # --- lines and their answers
 
 
-async def test_each_line_is_answered_with_its_job(api: Api) -> None:
+async def test_each_line_gets_its_job_in_response(api: Api) -> None:
     answers = await stream(api, [line(name=f"job-{number}") for number in range(30)])
     assert answers[-1] == summary(30)
     for number, answer in enumerate(answers[:-1]):
@@ -45,7 +45,7 @@ async def test_each_line_is_answered_with_its_job(api: Api) -> None:
     assert api.changes() == ["created"]
 
 
-async def test_a_bad_line_costs_the_others_nothing(api: Api) -> None:
+async def test_a_bad_line_does_not_affect_the_others(api: Api) -> None:
     await api.create(name="taken")
     answers = await stream(
         api,
@@ -91,7 +91,7 @@ async def test_a_bad_line_costs_the_others_nothing(api: Api) -> None:
     assert await names(api) == ["a", "c", "d", "taken"]
 
 
-async def test_pieces_end_where_they_like(api: Api) -> None:
+async def test_lines_may_be_split_at_any_byte(api: Api) -> None:
     text = line(name="ümlaut") + line(name="a") + line(name="b", description="ä" * 50)
     caller = Caller(api).begin()
     for byte in text:
@@ -120,12 +120,12 @@ async def test_a_line_that_is_too_long_is_skipped() -> None:
     assert answers[1]["problem"]["code"] == "payload_too_large"
 
 
-async def test_nothing_is_a_stream_too(api: Api) -> None:
+async def test_an_empty_stream_returns_an_empty_summary(api: Api) -> None:
     assert await stream(api, []) == [summary(0)]
     assert await stream(api, [b"\n\n"]) == [summary(0)]
 
 
-async def test_only_what_was_refused_is_told_where_that_is_enough(api: Api) -> None:
+async def test_the_response_can_be_limited_to_rejected_lines(api: Api) -> None:
     caller = Caller(api, {"prefer": 'respond-async, return="minimal"'}).begin()
     caller.write(line(name="a"), line(name="A"), line(name="b"))
     caller.close()
@@ -145,7 +145,7 @@ async def test_other_bodies_are_one_batch_as_before(api: Api) -> None:
 # --- as it comes
 
 
-async def test_a_slow_client_hears_of_each_line_when_it_is_stored(api: Api) -> None:
+async def test_a_slow_client_gets_a_response_to_each_line_when_it_is_stored(api: Api) -> None:
     caller = Caller(api).begin()
     for number in range(3):
         caller.write(line(name=f"job-{number}"))
@@ -156,7 +156,7 @@ async def test_a_slow_client_hears_of_each_line_when_it_is_stored(api: Api) -> N
     assert (await caller.end())[-1] == summary(3)
 
 
-async def test_what_was_answered_is_stored_when_the_connection_is_cut(api: Api) -> None:
+async def test_acknowledged_jobs_are_stored_when_the_connection_is_cut(api: Api) -> None:
     caller = Caller(api).begin()
     caller.write(line(name="a"), line(name="b"), line(name="torn")[:40])
     await caller.heard(2)
@@ -197,7 +197,7 @@ async def settled(caller: Caller) -> int:
 
 
 @pytest.mark.exhaustive
-async def test_no_more_is_read_than_can_wait() -> None:
+async def test_read_ahead_is_bounded() -> None:
     """100,000 lines take the memory of some thousand, however slow the store is."""
     store = Slow()
     async with serving(store, limits=ROOMY) as api:
@@ -216,7 +216,7 @@ async def test_no_more_is_read_than_can_wait() -> None:
     assert len(store.sizes) < 60
 
 
-async def test_nor_where_lines_are_large() -> None:
+async def test_read_ahead_is_bounded_for_large_lines() -> None:
     store = Slow()
     async with serving(store, limits=ROOMY) as api:
         caller = Caller(api).begin()
@@ -232,7 +232,7 @@ async def test_nor_where_lines_are_large() -> None:
     assert answers[-1] == summary(400)
 
 
-async def test_who_does_not_read_is_not_read_from() -> None:
+async def test_reading_pauses_while_the_client_does_not_read() -> None:
     async with serving(InMemory(), limits=ROOMY) as api:
         caller = Caller(api, reads=False).begin()
         for start in range(0, 30_000, 500):
@@ -243,7 +243,7 @@ async def test_who_does_not_read_is_not_read_from() -> None:
         assert (await caller.end())[-1] == summary(30_000)
 
 
-async def test_who_never_reads_is_hung_up_on(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_client_that_never_reads_is_disconnected(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(job_stream, "SEND_TIMEOUT", 0.0)
     async with serving(InMemory()) as api:
         caller = Caller(api, reads=False).begin()
@@ -269,7 +269,7 @@ async def test_an_idle_stream_ends_with_a_problem() -> None:
     assert caller.ended
 
 
-async def test_bytes_that_make_no_line_do_not_keep_a_stream() -> None:
+async def test_bytes_that_make_no_line_do_not_keep_a_stream_open() -> None:
     async with serving(InMemory()) as api:
         with manual_clock() as clock:
             caller = Caller(api).begin()
@@ -282,7 +282,7 @@ async def test_bytes_that_make_no_line_do_not_keep_a_stream() -> None:
     assert answers[-1]["problem"]["code"] == "stream_idle"
 
 
-async def test_one_key_cannot_take_the_places_of_all() -> None:
+async def test_one_key_cannot_take_every_stream_slot() -> None:
     async with guarded(InMemory()) as gate:
         keys = [(await gate.make(role="editor"))["key"] for _ in range(2)]
         greedy, other = ({"authorization": f"Bearer {key}"} for key in keys)
@@ -303,7 +303,7 @@ async def test_one_key_cannot_take_the_places_of_all() -> None:
             await caller.end()
 
 
-async def test_streams_are_counted() -> None:
+async def test_concurrent_streams_are_limited() -> None:
     async with serving(InMemory()) as api:
         callers = [Caller(api).begin() for _ in range(job_stream.MAX_STREAMS)]
         for caller in callers:
@@ -374,7 +374,7 @@ async def test_a_store_out_of_reach_ends_the_stream() -> None:
     assert caller.ended
 
 
-async def test_a_surprise_cuts_the_connection_and_tells_nothing() -> None:
+async def test_an_unexpected_error_closes_the_connection_without_details() -> None:
     class Broken(InMemory):
         async def create_job_batches(self, *_: object, **__: object) -> Sequence[CreateOutcome]:
             raise RuntimeError("the password is swordfish")
@@ -408,7 +408,7 @@ async def test_a_stream_with_a_key_can_be_sent_again(api: Api) -> None:
     assert fresh[-1] == summary(2)
 
 
-async def test_what_was_fine_then_is_answered_though_it_is_late_now(api: Api) -> None:
+async def test_a_replayed_line_succeeds_after_its_instant_has_passed(api: Api) -> None:
     once = line(schedule={"at": "2026-06-01T00:00:00Z"})
     api.clock.now = 1_780_271_999_000  # a second before
     first = await stream(api, [once], Idempotency_Key="k")
@@ -419,7 +419,7 @@ async def test_what_was_fine_then_is_answered_though_it_is_late_now(api: Api) ->
 
 
 @pytest.mark.parametrize("key", ["", "with space", "x" * 201])
-async def test_a_key_that_is_none_is_refused_before_anything_is_read(key: str) -> None:
+async def test_an_invalid_key_is_refused_before_anything_is_read(key: str) -> None:
     async with serving(InMemory()) as api:
         refused = await api.problems(
             "POST",
@@ -434,7 +434,7 @@ async def test_a_key_that_is_none_is_refused_before_anything_is_read(key: str) -
 # --- who may
 
 
-async def test_who_may_not_create_jobs_is_refused_before_anything_is_read() -> None:
+async def test_a_caller_that_may_not_create_jobs_is_refused_before_anything_is_read() -> None:
     async with guarded(InMemory()) as api:
         for role, status in (("viewer", 403), ("operator", 403), ("editor", 200)):
             client = await api.of(role=role)
@@ -474,7 +474,7 @@ async def test_a_key_that_is_revoked_ends_its_stream(monkeypatch: pytest.MonkeyP
         assert await names(api.api) == ["a"]
 
 
-async def test_the_audit_log_tells_who_made_how_many_and_nothing_of_those_refused(
+async def test_the_audit_log_counts_created_jobs_and_omits_rejected_ones(
     api: Api,
 ) -> None:
     sound = await stream(api, [line(), line(), line(name="B")])

@@ -1,4 +1,4 @@
-"""Keys: made, used, rotated, revoked, expired, guessed; none hands out more than it is."""
+"""Creating, using, rotating and revoking keys. No key grants more than it has."""
 
 import asyncio
 from collections.abc import AsyncIterator
@@ -113,7 +113,7 @@ async def test_keys_are_listed_page_by_page(api: Guarded) -> None:
         ({"colour": "red"}, [("colour", "unknown_field")]),
     ],
 )
-async def test_what_no_key_can_be_is_refused(
+async def test_an_invalid_key_definition_is_rejected(
     api: Guarded, fields: dict[str, Any], problems: list[tuple[str, str]]
 ) -> None:
     body = {"name": "some", "role": "viewer", **fields}
@@ -191,7 +191,7 @@ def is_more(child: dict[str, Any], maker: dict[str, Any]) -> bool:
 
 @pytest.mark.parametrize("maker_grant", GRANTS[:3], ids=str)
 @pytest.mark.parametrize("maker_limits", LIMITS, ids=str)
-async def test_no_key_makes_or_takes_over_one_that_is_more_than_itself(
+async def test_no_key_makes_or_takes_over_one_with_more_permissions(
     maker_grant: dict[str, Any], maker_limits: dict[str, Any]
 ) -> None:
     """Every maker times every child: role, namespace, tags, actions, end and limit."""
@@ -326,7 +326,7 @@ async def test_a_key_works_until_it_expires(api: Guarded) -> None:
     assert key["status"] == "expired"
 
 
-async def test_a_revoked_key_works_no_more_at_once(api: Guarded) -> None:
+async def test_a_revoked_key_stops_working_at_once(api: Guarded) -> None:
     made = await api.make()
     client = api.client(made["key"])
     assert await works(client)
@@ -368,7 +368,7 @@ async def test_a_rotated_key_has_two_secrets_for_a_while(api: Guarded) -> None:
     assert await works(new)
 
 
-async def test_the_overlap_is_a_day_where_none_is_given_and_can_be_nothing(api: Guarded) -> None:
+async def test_the_rotation_overlap_defaults_to_a_day_and_can_be_zero(api: Guarded) -> None:
     made = await api.make()
     path = f"{KEYS}/{made['id']}/rotate"
     first = (await api.api.ask("POST", path)).json()
@@ -429,7 +429,7 @@ async def test_the_last_use_is_noted_once_a_minute(api: Guarded) -> None:
 # --- guessing -----------------------------------------------------------------------------------
 
 
-async def test_who_guesses_is_slowed_down_and_told_for_how_long(api: Guarded) -> None:
+async def test_guessing_is_throttled_with_a_retry_after(api: Guarded) -> None:
     for _ in range(FREE_FAILURES):
         assert (await api.client(UNKNOWN).get(JOBS)).status_code == 401
     answer = await api.client(UNKNOWN).get(JOBS)
@@ -441,7 +441,7 @@ async def test_who_guesses_is_slowed_down_and_told_for_how_long(api: Guarded) ->
     assert (await api.client(UNKNOWN).get(JOBS)).status_code == 429
 
 
-async def test_a_right_guess_is_not_told_from_a_wrong_one_while_slowed_down(api: Guarded) -> None:
+async def test_right_and_wrong_guesses_look_the_same_while_throttled(api: Guarded) -> None:
     fresh = await api.make()
     used = await api.make()
     assert await works(api.client(used["key"]))
@@ -461,7 +461,7 @@ async def test_signing_in_is_slowed_down_too(api: Guarded) -> None:
     assert statuses == [401] * FREE_FAILURES + [429] * 2
 
 
-async def test_who_makes_a_job_is_known_to_the_audit_log_even_after_a_rotation(
+async def test_the_creator_of_a_job_is_audited_after_a_key_rotation(
     api: Guarded,
 ) -> None:
     made = await api.make(role="editor", name="ci")

@@ -23,7 +23,7 @@ class TestPause:
         api.clock.now += HOUR
         assert await api.claim() == []
 
-    async def test_twice_is_once(self, api: Api) -> None:
+    async def test_pausing_is_idempotent(self, api: Api) -> None:
         await api.create(name="report")
         first = (await api.ask("POST", f"{REPORT}/pause")).json()
         assert (await api.ask("POST", f"{REPORT}/pause")).json() == first
@@ -41,7 +41,7 @@ class TestPause:
         assert isinstance(news, ExecutionsChanged)
         assert [one.id for one in news.executions] == [failed.id]
 
-    async def test_overdue_fires_are_skipped_in_the_open(self, api: Api) -> None:
+    async def test_overdue_fires_are_recorded_as_skipped(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1m"})
         api.clock.now += 2 * MINUTE
         await api.ask("POST", f"{REPORT}/pause")
@@ -56,7 +56,7 @@ class TestPause:
         (skipped,) = (await api.get(f"{REPORT}/executions"))["items"]
         assert (skipped["skipped_until"], skipped["skipped_count"]) == (None, None)
 
-    async def test_the_look_at_overdue_fires_is_bounded(self, api: Api) -> None:
+    async def test_the_scan_of_overdue_fires_is_bounded(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1s"})
         api.clock.now += 2 * MAX_FIRES_PER_PLAN * SECOND
         await api.ask("POST", f"{REPORT}/pause")
@@ -65,7 +65,7 @@ class TestPause:
 
 
 class TestResume:
-    async def test_it_fires_from_now_on(self, api: Api) -> None:
+    async def test_a_resumed_job_fires_from_now_on(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1m"})
         await api.ask("POST", f"{REPORT}/pause")
         api.clock.now += 10 * MINUTE + SECOND
@@ -75,11 +75,11 @@ class TestResume:
         assert (await api.get(f"{REPORT}/executions"))["items"] == []
         assert api.changes() == ["created", "paused", "resumed"]
 
-    async def test_an_active_job_stays_as_it_is(self, api: Api) -> None:
+    async def test_resuming_an_active_job_changes_nothing(self, api: Api) -> None:
         job = await api.create(name="report")
         assert (await api.ask("POST", f"{REPORT}/resume")).json() == job
 
-    async def test_a_one_time_job_that_is_still_to_come(self, api: Api) -> None:
+    async def test_a_resumed_one_off_job_keeps_its_future_time(self, api: Api) -> None:
         at = format_instant(NOW + HOUR)
         await api.create(name="report", schedule={"at": at})
         await api.ask("POST", f"{REPORT}/pause")
@@ -98,7 +98,9 @@ class TestResume:
         assert job["last_execution"]["id"] == skipped["id"]
         assert api.changes()[-1] == "completed"
 
-    async def test_a_one_time_job_whose_fire_was_cancelled_by_the_pause(self, api: Api) -> None:
+    async def test_a_one_off_job_whose_fire_a_pause_cancelled_completes_on_resume(
+        self, api: Api
+    ) -> None:
         at = NOW + HOUR
         await api.create(name="report", schedule={"at": format_instant(at)})
         (claim,) = await api.claim(at=at - SECOND, ahead=SECOND)
@@ -112,7 +114,7 @@ class TestResume:
         answer = await api.ask("POST", f"{REPORT}/pause", status=409)
         assert answer.json()["code"] == "wrong_status"
 
-    async def test_the_last_fire_of_a_schedule_that_ends(self, api: Api) -> None:
+    async def test_a_job_can_be_paused_while_its_last_fire_is_claimed(self, api: Api) -> None:
         schedule = {"every": "1h", "ends_at": format_instant(NOW + HOUR)}
         await api.create(name="report", schedule=schedule)
         api.clock.now += HOUR - SECOND
@@ -120,7 +122,9 @@ class TestResume:
         assert (await api.get(REPORT))["status"] == "active"
         assert (await api.ask("POST", f"{REPORT}/pause")).json()["status"] == "paused"
 
-    async def test_a_schedule_that_ended_meanwhile(self, api: Api) -> None:
+    async def test_a_job_whose_schedule_ended_in_a_pause_completes_on_resume(
+        self, api: Api
+    ) -> None:
         schedule = {"every": "1m", "ends_at": format_instant(NOW + HOUR)}
         await api.create(name="report", schedule=schedule)
         await api.ask("POST", f"{REPORT}/pause")
@@ -130,7 +134,7 @@ class TestResume:
         assert (await api.get(f"{REPORT}/executions"))["items"] == []
 
     @pytest.mark.parametrize("action", ["pause", "resume"])
-    async def test_what_has_ended_cannot_be(self, api: Api, action: str) -> None:
+    async def test_a_cancelled_job_cannot_be_paused_or_resumed(self, api: Api, action: str) -> None:
         await api.create(name="report")
         await api.ask("POST", f"{REPORT}/cancel")
         answer = await api.ask("POST", f"{REPORT}/{action}", status=409)
@@ -139,7 +143,7 @@ class TestResume:
 
 
 class TestCancel:
-    async def test_what_is_live_ends_with_it(self, api: Api) -> None:
+    async def test_cancelling_a_job_ends_its_live_executions(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1m"})
         api.clock.now += MINUTE
         (waiting,) = await api.run(ok=False)
@@ -158,20 +162,20 @@ class TestCancel:
         ]
         assert {one.id: one.owner for one in told}[claim.execution.id] == "inc-a"
 
-    async def test_twice_is_once(self, api: Api) -> None:
+    async def test_cancelling_is_idempotent(self, api: Api) -> None:
         await api.create(name="report")
         first = (await api.ask("POST", f"{REPORT}/cancel")).json()
         assert (await api.ask("POST", f"{REPORT}/cancel")).json() == first
         assert api.changes() == ["created", "cancelled"]
 
-    async def test_a_paused_or_completed_job_can_be(self, api: Api) -> None:
+    async def test_a_paused_job_can_be_cancelled(self, api: Api) -> None:
         await api.create(name="report")
         await api.ask("POST", f"{REPORT}/pause")
         assert (await api.ask("POST", f"{REPORT}/cancel")).json()["status"] == "cancelled"
 
 
 class TestDelete:
-    async def test_the_job_is_gone_and_its_history_stays(self, api: Api) -> None:
+    async def test_a_deleted_job_is_gone_and_its_history_stays(self, api: Api) -> None:
         job = await api.create(name="report", schedule={"every": "1m"})
         api.clock.now += MINUTE
         (run,) = await api.run()
@@ -192,14 +196,14 @@ class TestDelete:
         assert (tombstone["id"], tombstone["status"]) == (job["id"], "deleted")
         assert api.changes()[-1] == "deleted"
 
-    async def test_its_name_is_free(self, api: Api) -> None:
+    async def test_deleting_a_job_frees_its_name(self, api: Api) -> None:
         first = await api.create(name="report")
         await api.ask("DELETE", REPORT, status=204)
         second = await api.create(name="report")
         assert first["id"] != second["id"]
         assert (await api.get(REPORT))["id"] == second["id"]
 
-    async def test_waiting_work_ends(self, api: Api) -> None:
+    async def test_deleting_a_job_ends_its_waiting_executions(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1m"})
         api.clock.now += MINUTE
         (waiting,) = await api.run(ok=False)

@@ -45,7 +45,7 @@ async def names(api: Api, **params: Any) -> list[str]:
             return found
 
 
-async def test_the_shape(api: Api, jobs: dict[str, Any]) -> None:
+async def test_a_page_has_items_and_a_next_cursor(api: Api, jobs: dict[str, Any]) -> None:
     page = await api.get(JOBS, limit=2)
     assert set(page) == {"items", "next_cursor"}
     assert page["items"] == [jobs["backup"], jobs["idle"]]
@@ -54,7 +54,7 @@ async def test_the_shape(api: Api, jobs: dict[str, Any]) -> None:
 
 
 @pytest.mark.parametrize("sort", [*SORTS, *(f"-{sort}" for sort in SORTS)])
-async def test_every_order_page_by_page(api: Api, jobs: dict[str, Any], sort: str) -> None:
+async def test_every_sort_order_can_be_paged(api: Api, jobs: dict[str, Any], sort: str) -> None:
     field = sort.removeprefix("-")
     known = sorted(jobs.values(), key=lambda job: job["id"])
     with_value = [job for job in known if job[field] is not None]
@@ -88,14 +88,14 @@ async def test_every_order_page_by_page(api: Api, jobs: dict[str, Any], sort: st
         ({"kind": "every", "tag": "ops", "text": "e"}, ["report"]),
     ],
 )
-async def test_filters(
+async def test_filters_select_the_matching_jobs(
     api: Api, jobs: dict[str, Any], params: dict[str, Any], expected: list[str]
 ) -> None:
     assert await names(api, **params) == expected
     assert await names(api, **params, limit=1) == expected
 
 
-async def test_by_the_last_result(api: Api, jobs: dict[str, Any]) -> None:
+async def test_jobs_are_filtered_by_the_last_result(api: Api, jobs: dict[str, Any]) -> None:
     await api.ask("PATCH", f"{JOBS}/report", json={"retry": {"max_attempts": 1}})
     api.clock.now = NOW + MINUTE + 10
     await api.run(ok=False)
@@ -137,5 +137,5 @@ async def test_a_cursor_fits_its_order_only(api: Api, jobs: dict[str, Any]) -> N
         "ä",
     ],
 )
-async def test_what_is_no_cursor(api: Api, cursor: str) -> None:
+async def test_an_invalid_cursor_is_rejected(api: Api, cursor: str) -> None:
     assert await api.problems("GET", f"{JOBS}?cursor={cursor}") == [("cursor", "bad_cursor")]

@@ -26,7 +26,7 @@ def values(metrics: Metrics) -> dict[str, float]:
     return {name: float(value) for name, _, value in (line.rpartition(" ") for line in lines)}
 
 
-def test_the_engine_can_be_handed_it(metrics: Metrics) -> None:
+def test_engine_measurements_appear_in_the_metrics(metrics: Metrics) -> None:
     meter: EngineMetrics = metrics
     meter.record_claims(claims=3, seconds=0.002)
     meter.count_store_error(StoreUnavailable("x"))
@@ -46,7 +46,7 @@ def test_each_process_reports_its_cpu_and_memory(metrics):
     assert b'process_open_fds{node="a"}' in metrics.render_for_host(with_store=False)
 
 
-def test_results(metrics: Metrics) -> None:
+def test_results_update_counters_and_histograms(metrics: Metrics) -> None:
     ok = build.execution(
         JOB, state=State.SUCCEEDED, attempts=(build.attempt(started_at=NOW + 20, duration_ms=40),)
     )
@@ -83,7 +83,7 @@ def test_results(metrics: Metrics) -> None:
     assert found["tocsin_record_batch_size_sum"] == 3
 
 
-def test_what_ends_without_a_call(metrics: Metrics) -> None:
+def test_executions_that_end_without_a_call_are_counted(metrics: Metrics) -> None:
     skipped = build.execution(
         JOB, state=State.SKIPPED, reason=Reason.MISFIRE, skipped_count=7, available_at=None
     )
@@ -108,7 +108,7 @@ def test_what_ends_without_a_call(metrics: Metrics) -> None:
     assert found["tocsin_lateness_seconds_count"] == 0
 
 
-def test_levels_are_read_when_asked(metrics: Metrics) -> None:
+def test_gauges_are_read_at_each_scrape(metrics: Metrics) -> None:
     level = 3
     metrics.bind_gauges(
         in_flight=lambda: level,
@@ -137,7 +137,7 @@ def test_the_offset_of_the_clock_is_shown_where_there_is_one(metrics: Metrics) -
     assert values(metrics)["tocsin_clock_offset_seconds"] == -600.25
 
 
-def test_two_do_not_share_anything(metrics: Metrics) -> None:
+def test_two_registries_do_not_share_anything(metrics: Metrics) -> None:
     metrics.count_rejection("jobs")
     other = Metrics(version="2", node="b")
     assert values(other)['tocsin_capacity_rejections_total{limit="jobs"}'] == 0

@@ -64,7 +64,7 @@ async def check_absent(client: httpx.AsyncClient, job: dict[str, Any], execution
     assert job["name"] not in await names(client, EXECUTIONS)
 
 
-async def test_namespaces_know_nothing_of_each_other(api: Guarded) -> None:
+async def test_namespaces_are_isolated(api: Guarded) -> None:
     ours = await api.of(role="admin", namespace="ours")
     theirs = await api.of(role="admin", namespace="theirs")
     job = await ok(await theirs.post(JOBS, json={**JOB, "name": "secret"}))
@@ -105,7 +105,7 @@ async def test_a_key_of_all_namespaces_names_one(api: Guarded) -> None:
     assert (await admin.get(JOBS, **both)).status_code == 422
 
 
-async def test_a_namespace_is_heard_however_its_parameter_is_spelled(api: Guarded) -> None:
+async def test_a_namespace_is_recognized_however_its_parameter_is_spelled(api: Guarded) -> None:
     created = await api.api.client.post(f"{JOBS}?%6eamespace=a", json=JOB)
     assert created.status_code == 201
     assert await names(api.api.client, namespace="a") == [created.json()["name"]]
@@ -115,12 +115,12 @@ async def test_a_namespace_is_heard_however_its_parameter_is_spelled(api: Guarde
 
 
 @pytest.mark.parametrize("name", ["*", "A", "a/b", "a b", "-a", "x" * 64, "ä", "a@b", ""])
-async def test_what_is_no_name_of_a_namespace_is_refused(api: Guarded, name: str) -> None:
+async def test_an_invalid_namespace_name_is_rejected(api: Guarded, name: str) -> None:
     problems = await api.api.problems("GET", JOBS, params={"namespace": name})
     assert problems == [("namespace", "pattern")]
 
 
-async def test_a_key_of_one_namespace_reaches_that(api: Guarded) -> None:
+async def test_a_key_of_one_namespace_lists_only_that_namespace(api: Guarded) -> None:
     client = await api.of(namespace="ours")
     assert (await ok(await client.get("/api/v1/namespaces")))["items"] == [{"name": "ours"}]
 
@@ -159,7 +159,7 @@ async def test_a_key_that_is_limited_to_tags_makes_no_job_without_them(api: Guar
     await ok(await client.patch(f"{JOBS}/{job['id']}", json={"tags": ["mine"]}))
 
 
-async def test_a_key_that_is_limited_to_tags_is_not_told_of_all_jobs(api: Guarded) -> None:
+async def test_a_key_that_is_limited_to_tags_gets_no_data_about_all_jobs(api: Guarded) -> None:
     client = await api.of(role="admin", tags=["mine"])
     for path in ("/api/v1/stats", "/api/v1/audit"):
         assert (await client.get(path)).status_code == 403

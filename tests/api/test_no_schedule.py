@@ -19,7 +19,7 @@ async def summary(api):
     return job["status"], job["schedule"]["description"], job["next_fire_at"] is not None
 
 
-async def test_it_stays_active_and_runs_only_when_triggered(api):
+async def test_an_unscheduled_job_stays_active_and_runs_only_when_triggered(api):
     await api.ask("PUT", JOB, status=201, json=BARE)
     api.clock.now += DAY
     assert await api.run() == []

@@ -176,7 +176,7 @@ async def test_a_run_with_other_values_leaves_its_period_to_a_backfill(api):
     assert preview.json()["total"] == 1
 
 
-async def test_a_required_parameter(api):
+async def test_no_run_starts_without_a_required_parameter(api):
     await api.create(name="job", schedule=None)
     await trigger(api)
     await api.ask("PATCH", JOB, json={"params": {"who": {}}})

@@ -141,7 +141,7 @@ async def test_a_client_that_knows_neither_field_can_send_the_job_back(api):
     assert job["skipped_fire_at"] == hours(1)
 
 
-async def test_both_are_rejected_beside_a_node_that_would_ignore_them(api):
+async def test_timed_pauses_and_skips_are_rejected_beside_a_node_that_would_ignore_them(api):
     await api.create(name="job")
     await api.store.register(replace(build.node(), load={"format": 3}))
     for rejected in (await post(api, "skip", 422), await post(api, "pause", 422, until=hours(1))):

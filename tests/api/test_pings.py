@@ -62,7 +62,7 @@ async def said(api: Api, name: str = "backup") -> list[tuple[str, int | None]]:
 
 
 @pytest.mark.parametrize("method", ["GET", "HEAD", "POST", "PUT"])
-async def test_a_ping_says_that_all_is_well(api: Api, method: str) -> None:
+async def test_a_plain_ping_reports_success(api: Api, method: str) -> None:
     path = await make(api)
     status, text = await ping(api, path, method)
     assert (status, text) == (200, "" if method == "HEAD" else "OK")
@@ -84,7 +84,7 @@ async def test_a_ping_says_that_all_is_well(api: Api, method: str) -> None:
         ("?utm=1&rid=&create=", ("succeeded", None), "up"),
     ],
 )
-async def test_the_end_of_the_address_says_what_happened(
+async def test_the_url_suffix_sets_the_status(
     api: Api, end: str, report: tuple[str, int | None], health: str
 ) -> None:
     path = await make(api)
@@ -94,7 +94,7 @@ async def test_the_end_of_the_address_says_what_happened(
 
 
 @pytest.mark.parametrize("end", ["/256", "/-1", "/begin", "/start/now", "/1.5", "/%00", "/٣"])
-async def test_another_end_is_refused_and_changes_nothing(api: Api, end: str) -> None:
+async def test_an_unknown_suffix_is_refused_and_changes_nothing(api: Api, end: str) -> None:
     path = await make(api)
     assert await ping(api, path + end) == (400, "invalid url format")
     assert await said(api) == []
@@ -109,7 +109,7 @@ async def test_an_unknown_uuid_is_not_found(api: Api) -> None:
     assert await ping(api, f"/ping/{RUN}") == (404, "not found")
 
 
-async def test_an_address_may_have_a_slash_too_many_and_letters_in_capitals(api: Api) -> None:
+async def test_a_ping_url_tolerates_an_extra_slash_and_uppercase(api: Api) -> None:
     path = await make(api)
     assert await ping(api, path.replace("/ping/", "/ping//").upper().replace("PING", "ping")) == (
         200,
@@ -169,7 +169,7 @@ async def test_a_ping_ends_a_pause_only_where_the_monitor_says_so(api: Api) -> N
     assert (await look(api, "goes-on"))["health"] == "up"
 
 
-async def test_a_program_that_looks_at_addresses_reports_nothing_where_only_post_counts(
+async def test_a_link_scanner_reports_nothing_to_a_post_only_monitor(
     api: Api,
 ) -> None:
     path = await make(api, post_only=True)
@@ -366,7 +366,7 @@ async def test_an_unknown_slug_or_key_is_not_found(keyed: Guarded) -> None:
 @pytest.mark.parametrize(
     "grant", [{"role": "admin"}, {"role": "operator"}, {"role": "operator", "actions": ["read"]}]
 )
-async def test_a_key_that_may_do_more_does_not_work_in_an_address(
+async def test_a_key_with_more_than_ping_permission_does_not_work_in_a_url(
     keyed: Guarded, grant: dict[str, Any]
 ) -> None:
     key = (await keyed.make(**grant))["key"]
@@ -440,7 +440,7 @@ async def test_a_key_for_some_tags_reaches_only_those(keyed: Guarded) -> None:
 # --- load and failure ---------------------------------------------------------------------------
 
 
-async def test_hundreds_of_pings_from_one_address_at_the_full_hour_are_heard() -> None:
+async def test_hundreds_of_pings_from_one_address_at_the_full_hour_are_accepted() -> None:
     context = make_api(InMemory()).context
     rates = RateCounters()
     app = create_api(replace(context, rates=rates, rate=parse_rate("5/day")))
@@ -455,7 +455,9 @@ async def test_hundreds_of_pings_from_one_address_at_the_full_hour_are_heard() -
     await rates.close()
 
 
-async def test_one_monitor_has_a_limit(api: Api, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_pings_are_rate_limited_per_monitor(
+    api: Api, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(ingest, "MAX_REPORTS_PER_MINUTE", 5)
     path, other = await make(api), await make(api, name="other")
     for _ in range(ingest.MAX_REPORTS_PER_MINUTE):
@@ -523,7 +525,7 @@ def test_a_ping_waits_for_ten_seconds_at_most(hangs: bool) -> None:
     assert took == STORE_TIMEOUT == 10
 
 
-def test_a_ping_does_not_wait_for_what_cannot_get_better() -> None:
+def test_a_ping_does_not_wait_after_a_permanent_error() -> None:
     away = Away(60, StoreCorrupt("a stored MonitorState cannot be read"))
     answer, took = meanwhile(away)
     assert (answer.status_code, took, away.tries) == (503, 0, 1)

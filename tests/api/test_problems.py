@@ -1,4 +1,4 @@
-"""Errors around the resources themselves: bodies, methods, paths, parameters, accidents."""
+"""Generic errors: bodies, methods, paths, parameters and internal failures."""
 
 import json
 from collections.abc import AsyncIterator
@@ -36,7 +36,7 @@ class TestBodies:
             (b"[" * 100_000, "line 1"),
         ],
     )
-    async def test_what_is_not_json(self, api: Api, body: bytes, where: str) -> None:
+    async def test_invalid_json_is_rejected(self, api: Api, body: bytes, where: str) -> None:
         sent = {"content": body, "headers": {"content-type": "application/json"}}
         answer = await api.ask("POST", JOBS, status=400, **sent)
         assert answer.json()["code"] == "invalid_json"
@@ -51,7 +51,9 @@ class TestBodies:
             (r'{"metadata": {"a": "\u003a", "b": "\u003A", "b": 2}, %s}', "metadata.b"),
         ],
     )
-    async def test_a_field_that_is_given_twice(self, api: Api, text: str, field: str) -> None:
+    async def test_a_field_that_is_given_twice_is_rejected(
+        self, api: Api, text: str, field: str
+    ) -> None:
         body = text % json.dumps(JOB)[1:-1]
         assert await api.problems("POST", JOBS, content=body) == [(field, "duplicate")]
         batch = await api.problems("POST", f"{JOBS}:batch", content=f'{{"jobs": [{body}]}}')
@@ -73,14 +75,16 @@ class TestBodies:
         assert answer.json()["metadata"] == metadata
 
     @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-be", "utf-32"])
-    async def test_every_encoding_of_unicode(self, api: Api, encoding: str) -> None:
+    async def test_every_encoding_of_unicode_is_accepted(self, api: Api, encoding: str) -> None:
         text = json.dumps({**JOB, "description": "Grüße"}, ensure_ascii=False)
         answer = await api.ask("POST", JOBS, status=201, content=text.encode(encoding))
         assert answer.json()["description"] == "Grüße"
 
     @pytest.mark.parametrize("body", [b"1", b"null", b"[]", b'"x"', b"true"])
     @pytest.mark.parametrize("method", ["POST", "PUT", "PATCH"])
-    async def test_json_that_is_no_object(self, api: Api, method: str, body: bytes) -> None:
+    async def test_json_that_is_not_an_object_is_rejected(
+        self, api: Api, method: str, body: bytes
+    ) -> None:
         await api.create(name="report")
         path = JOBS if method == "POST" else f"{JOBS}/report"
         problems = await api.problems(method, path, content=body)
@@ -89,7 +93,7 @@ class TestBodies:
     @pytest.mark.parametrize(
         "kind", ["text/plain", "application/x-www-form-urlencoded", "multipart/form-data", "json"]
     )
-    async def test_another_kind_of_body(self, api: Api, kind: str) -> None:
+    async def test_another_content_type_returns_415(self, api: Api, kind: str) -> None:
         sent = {"content": b"{}", "headers": {"content-type": kind}}
         answer = await api.ask("POST", JOBS, status=415, **sent)
         assert "application/json" in answer.json()["detail"]
@@ -98,17 +102,17 @@ class TestBodies:
         "kind",
         ["application/json; charset=utf-8", "Application/JSON", "application/merge-patch+json"],
     )
-    async def test_kinds_of_json(self, api: Api, kind: str) -> None:
+    async def test_json_content_type_variants_are_accepted(self, api: Api, kind: str) -> None:
         job = await api.create(name="report")
         sent = {"content": b"{}", "headers": {"content-type": kind}}
         answer = await api.ask("PATCH", f"{JOBS}/report", **sent)
         assert answer.json() == job
 
-    async def test_compressed_bodies_are_not_taken(self, api: Api) -> None:
+    async def test_compressed_bodies_are_rejected(self, api: Api) -> None:
         sent = {"content": b"x", "headers": {"content-encoding": "gzip"}}
         await api.ask("POST", JOBS, status=415, **sent)
 
-    async def test_the_size_is_bounded(self) -> None:
+    async def test_the_body_size_is_bounded(self) -> None:
         async with serving(InMemory(), body_limits=BodyLimits(body=1_000, batch=2_000)) as api:
             answer = await api.ask("POST", JOBS, status=413, content=b" " * 1_001)
             assert answer.headers["connection"] == "close"
@@ -117,7 +121,7 @@ class TestBodies:
             await api.ask("POST", f"{JOBS}:batch", status=413, content=b" " * 2_001)
             await api.ask("POST", f"{JOBS}:batch", status=400, content=b" " * 2_000)
 
-    async def test_the_size_is_bounded_while_it_comes_in(self) -> None:
+    async def test_the_body_size_is_bounded_while_streaming(self) -> None:
         sent = 0
 
         async def endless() -> AsyncIterator[bytes]:
@@ -144,14 +148,14 @@ class TestPaths:
         "path",
         ["/nothing", "/api", "/api/v1", "/api/v1/job", "/api/v1/jobs/", "/api/v2/jobs", "/x%00"],
     )
-    async def test_there_is_nothing(self, api: Api, path: str) -> None:
+    async def test_an_unknown_path_returns_404(self, api: Api, path: str) -> None:
         answer = await api.ask("GET", path, status=404)
         assert answer.json()["code"] == "not_found"
 
     @pytest.mark.parametrize(
         "ref", ["nope", "NOPE", "019b5144-0000-7abc-8def-0123456789ab", "%00", "x%0Ay", "é", "*"]
     )
-    async def test_no_such_job_or_execution(self, api: Api, ref: str) -> None:
+    async def test_an_unknown_job_or_execution_returns_404(self, api: Api, ref: str) -> None:
         await api.ask("GET", f"{JOBS}/{ref}", status=404)
         await api.ask("DELETE", f"{JOBS}/{ref}", status=404)
         await api.ask("GET", f"{EXECUTIONS}/{ref}", status=404)
@@ -172,7 +176,9 @@ class TestPaths:
             ("BREW", JOBS, "GET, HEAD, POST"),
         ],
     )
-    async def test_methods(self, api: Api, method: str, path: str, allowed: str) -> None:
+    async def test_a_wrong_method_returns_405_with_the_allowed_ones(
+        self, api: Api, method: str, path: str, allowed: str
+    ) -> None:
         answer = await api.ask(method, path, status=405)
         assert answer.headers["allow"] == allowed
         assert answer.json()["code"] == "method_not_allowed"
@@ -210,16 +216,18 @@ class TestParameters:
             ("/metrics?name[]=x", "name[]", "unknown_parameter"),
         ],
     )
-    async def test_refused(self, api: Api, path: str, field: str, code: str) -> None:
+    async def test_an_invalid_query_parameter_is_rejected(
+        self, api: Api, path: str, field: str, code: str
+    ) -> None:
         assert await api.problems("GET", path) == [(field, code)]
 
-    async def test_the_nearest_name_is_told(self, api: Api) -> None:
+    async def test_an_unknown_parameter_gets_a_suggestion(self, api: Api) -> None:
         answer = await api.ask("GET", f"{JOBS}?stauts=active&x=1", status=422)
         messages = [one["message"] for one in answer.json()["errors"]]
         assert messages[0] == "is an unknown query parameter; did you mean status?"
         assert "valid parameters are status, tag, text, kind" in messages[1]
 
-    async def test_where_none_is_known(self, api: Api) -> None:
+    async def test_a_route_without_parameters_rejects_any(self, api: Api) -> None:
         problems = await api.problems("POST", f"{JOBS}?dry_run=1", json=JOB)
         assert problems == [("dry_run", "unknown_parameter")]
 
@@ -241,7 +249,9 @@ class TestAccidents:
             (RuntimeError("secret: internals"), 500, "internal_error"),
         ],
     )
-    async def test_of_the_store(self, error: Exception, status: int, code: str) -> None:
+    async def test_a_store_error_maps_to_its_status_without_details(
+        self, error: Exception, status: int, code: str
+    ) -> None:
         async with serving(self.failing(error)) as api:
             answer = await api.ask("POST", JOBS, status=status, json=JOB)
         assert answer.json()["code"] == code
@@ -255,7 +265,7 @@ class TestAccidents:
 
 
 class TestRequestIds:
-    async def test_each_request_has_one(self, api: Api) -> None:
+    async def test_each_request_has_a_request_id(self, api: Api) -> None:
         one = (await api.ask("GET", JOBS)).headers["x-request-id"]
         other = (await api.ask("GET", f"{JOBS}/x", status=404)).headers["x-request-id"]
         assert one != other
@@ -263,7 +273,9 @@ class TestRequestIds:
     @pytest.mark.parametrize(
         ("given", "kept"), [("abc-1", True), ("a b", False), ("x" * 101, False)]
     )
-    async def test_that_of_the_client_is_kept(self, api: Api, given: str, kept: bool) -> None:
+    async def test_the_request_id_of_the_client_is_kept(
+        self, api: Api, given: str, kept: bool
+    ) -> None:
         answer = await api.ask("GET", JOBS, headers={"X-Request-Id": given})
         assert (answer.headers["x-request-id"] == given) is kept
 
@@ -280,5 +292,7 @@ class TestRequestIds:
         (b'{"a": True}', "column 7: write true instead of True"),
     ],
 )
-async def test_a_mistake_in_json_has_place_cause_and_cure(api: Api, body: bytes, told: str) -> None:
+async def test_a_json_error_has_its_position_cause_and_fix(
+    api: Api, body: bytes, told: str
+) -> None:
     assert told in (await api.ask("POST", JOBS, content=body, status=400)).json()["detail"]

@@ -23,13 +23,13 @@ async def with_monitors(api: Api) -> None:
     await api.ask("POST", "/api/v1/monitors/import/reports", status=202, json=failed)
 
 
-async def test_nothing_is_public_by_itself(api: Api) -> None:
+async def test_nothing_is_public_by_default(api: Api) -> None:
     await with_monitors(api)
     for path in ("/status", "/status/default", "/badge/default/import.svg"):
         await api.ask("GET", path, status=404)
 
 
-async def test_the_status_page_tells_names_and_health_only() -> None:
+async def test_the_status_page_shows_names_and_health_only() -> None:
     async with serving(InMemory(), public_status=("default",)) as api:
         await with_monitors(api)
         page = await api.ask("GET", "/status")
@@ -43,7 +43,7 @@ async def test_the_status_page_tells_names_and_health_only() -> None:
 @pytest.mark.parametrize(
     ("name", "word"), [("import", "down"), ("backup", "up"), ("tag:night", "down")]
 )
-async def test_a_badge_says_how_a_monitor_or_a_tag_is(name: str, word: str) -> None:
+async def test_a_badge_shows_the_health_of_a_monitor_or_tag(name: str, word: str) -> None:
     async with serving(InMemory(), public_status=("default",)) as api:
         await with_monitors(api)
         badge = await api.ask("GET", f"/badge/default/{name}.svg")
@@ -51,7 +51,7 @@ async def test_a_badge_says_how_a_monitor_or_a_tag_is(name: str, word: str) -> N
         assert f": {word}</title>" in badge.text
 
 
-async def test_a_name_that_is_a_tag_of_others_is_that_of_its_monitor() -> None:
+async def test_a_monitor_name_takes_precedence_over_a_tag() -> None:
     async with serving(InMemory(), public_status=("default",)) as api:
         await with_monitors(api)
         await api.ask("PATCH", "/api/v1/monitors/import", json={"tags": ["backup"]})
@@ -59,7 +59,7 @@ async def test_a_name_that_is_a_tag_of_others_is_that_of_its_monitor() -> None:
         assert ": down</title>" in (await api.ask("GET", "/badge/default/tag:backup.svg")).text
 
 
-async def test_badges_may_be_drawn_by_others() -> None:
+async def test_badges_are_available_as_json_and_for_shields() -> None:
     async with serving(InMemory(), public_status=("default",)) as api:
         await with_monitors(api)
         counts = {"status": "down", "total": 2, "grace": 0, "down": 1}
@@ -106,7 +106,7 @@ async def test_monitors_beyond_the_page_are_counted_and_have_badges(monkeypatch)
             await api.ask("GET", f"/badge/{path}.json", status=404)
 
 
-async def test_metrics_of_monitors(api: Api) -> None:
+async def test_monitors_are_exposed_as_metrics(api: Api) -> None:
     await with_monitors(api)
     lines = (await api.ask("GET", "/api/v1/monitors:metrics")).text.splitlines()
     assert 'tocsin_monitor_up{health="down",monitor="import"} 0.0' in lines

@@ -17,7 +17,7 @@ NO_JOB = f"{JOBS}/019b5144-0000-7abc-8def-0123456789ab"
 
 
 class TestPut:
-    async def test_a_new_name_creates(self, api: Api) -> None:
+    async def test_put_with_a_new_name_creates_a_job(self, api: Api) -> None:
         answer = await api.ask("PUT", REPORT, status=201, json=JOB)
         job = answer.json()
         assert (job["name"], job["version"]) == ("report", 1)
@@ -34,14 +34,14 @@ class TestPut:
         assert again.headers["etag"] == '"1"'
         assert api.changes() == ["created"]
 
-    async def test_an_answer_may_be_sent_back_without_what_tocsin_sets(self, api: Api) -> None:
+    async def test_a_response_may_be_sent_back_without_what_tocsin_sets(self, api: Api) -> None:
         job = await api.create()  # its name is its id
         own = {"id", "status", "version", "created_at", "updated_at", "next_fire_at",
                "last_execution", "failing_since", "failures_in_a_row"}  # fmt: skip
         sent = {name: value for name, value in job.items() if name not in own}
         assert (await api.ask("PUT", f"{JOBS}/{job['id']}", json=sent)).json() == job
 
-    async def test_another_definition_replaces(self, api: Api) -> None:
+    async def test_put_with_another_definition_replaces_the_job(self, api: Api) -> None:
         first = await api.create(name="report", tags=["a"], description="old")
         api.clock.now += 5 * MINUTE
         answer = await api.ask("PUT", REPORT, json={**JOB, "tags": ["b"]})
@@ -64,17 +64,17 @@ class TestPut:
         assert (renamed["id"], renamed["name"], renamed["version"]) == (job["id"], "other", 3)
         await api.ask("GET", REPORT, status=404)
 
-    async def test_an_id_that_does_not_exist(self, api: Api) -> None:
+    async def test_put_to_an_unknown_id_returns_404(self, api: Api) -> None:
         await api.ask("PUT", NO_JOB, status=404, json=JOB)
 
     @pytest.mark.parametrize("exists", [True, False])
-    async def test_path_and_body_must_name_the_same(self, api: Api, exists: bool) -> None:
+    async def test_path_and_body_must_name_the_same_job(self, api: Api, exists: bool) -> None:
         if exists:
             await api.create(name="report")
         body = {**JOB, "name": "other"}
         assert await api.problems("PUT", REPORT, json=body) == [("name", "conflict")]
 
-    async def test_a_path_that_is_no_name(self, api: Api) -> None:
+    async def test_an_invalid_name_in_the_path_is_rejected(self, api: Api) -> None:
         assert await api.problems("PUT", f"{JOBS}/No%20Name", json=JOB) == [("name", "pattern")]
 
     async def test_a_one_time_job_that_has_fired_can_be_put_again(self, api: Api) -> None:
@@ -87,7 +87,7 @@ class TestPut:
         api.clock.now += DAY
         assert (await api.ask("PUT", REPORT, json=body)).json() == before
 
-    async def test_two_at_once(self) -> None:
+    async def test_of_two_concurrent_puts_one_creates_and_one_replaces(self) -> None:
         """Both look, find no such job, and create it: one of them replaces it then."""
         gate = asyncio.Barrier(2)
         looked: list[str] = []
@@ -105,7 +105,7 @@ class TestPut:
 
 
 class TestPatch:
-    async def test_only_what_is_named_changes(self, api: Api) -> None:
+    async def test_a_patch_changes_only_the_given_fields(self, api: Api) -> None:
         before = await api.create(
             name="report", tags=["a"], metadata={"keep": 1, "drop": 2}, retry={"max_attempts": 5}
         )
@@ -124,7 +124,7 @@ class TestPatch:
         assert (after["tags"], after["overlap"]) == ([], "allow")
         assert after["retry"]["max_attempts"] == 3
 
-    async def test_nothing_changes_nothing(self, api: Api) -> None:
+    async def test_an_empty_patch_changes_nothing(self, api: Api) -> None:
         before = await api.create(name="report", tags=["a"])
         assert (await api.ask("PATCH", REPORT, json={})).json() == before
         assert (await api.ask("PATCH", REPORT, json={"tags": ["a"]})).json() == before
@@ -163,7 +163,7 @@ class TestPatch:
             ({"headers": {"A": "1", "B": "2"}}, {"headers": {"A": None}}, {"headers": {"B": "2"}}),
         ],
     )
-    async def test_bodies_and_headers(
+    async def test_a_patch_updates_the_body_and_headers_of_a_target(
         self, api: Api, before: Any, patch: Any, shown: dict[str, Any]
     ) -> None:
         await api.create(name="report", target={"url": "https://example.com", **before})
@@ -172,14 +172,14 @@ class TestPatch:
                 "redirects": 0}  # fmt: skip
         assert job["target"] == {**rest, **shown}
 
-    async def test_a_call_becomes_a_line_in_the_log_and_back(self, api: Api) -> None:
+    async def test_a_patch_switches_between_http_and_log_targets(self, api: Api) -> None:
         await api.create(name="report", target={"url": "https://example.com", "body": 1})
         job = (await api.ask("PATCH", REPORT, json={"target": {"log": "x"}})).json()
         assert job["target"] == {"log": "x"}
         job = (await api.ask("PATCH", REPORT, json={"target": {"url": "http://h"}})).json()
         assert (job["target"]["url"], "log" in job["target"]) == ("http://h", False)
 
-    async def test_rename(self, api: Api) -> None:
+    async def test_a_patch_renames_a_job_unless_the_name_is_taken(self, api: Api) -> None:
         job = await api.create(name="report")
         await api.create(name="taken")
         assert (await api.ask("PATCH", REPORT, json={"name": "new"})).json()["name"] == "new"
@@ -197,7 +197,7 @@ class TestPatch:
             ({"retry": {"max_attempts": 0}}, ("retry.max_attempts", "out_of_range")),
         ],
     )
-    async def test_the_result_must_be_valid(
+    async def test_the_patched_job_must_be_valid(
         self, api: Api, patch: Any, problem: tuple[str, str]
     ) -> None:
         before = await api.create(name="report")
@@ -205,7 +205,7 @@ class TestPatch:
         assert [field for field, _ in found] == [problem[0]]
         assert await api.get(REPORT) == before
 
-    async def test_an_absurdly_deep_patch(self, api: Api) -> None:
+    async def test_an_absurdly_deep_patch_is_rejected(self, api: Api) -> None:
         await api.create(name="report")
         deep = b'{"metadata":' + b'{"a":' * 900 + b"1" + b"}" * 901
         assert await api.problems("PATCH", REPORT, content=deep) == [("", "too_deep")]
@@ -213,7 +213,7 @@ class TestPatch:
 
 class TestConditions:
     @pytest.mark.parametrize("given", ['"1"', '"7", "1"', "1", "*", ' "1" '])
-    async def test_that_hold(self, api: Api, given: str) -> None:
+    async def test_a_matching_if_match_allows_the_change(self, api: Api, given: str) -> None:
         await api.create(name="report")
         sent = {"headers": {"If-Match": given}, "json": {"tags": ["x"]}}
         assert (await api.ask("PATCH", REPORT, **sent)).json()["version"] == 2
@@ -230,7 +230,9 @@ class TestConditions:
             ("POST", "/cancel"),
         ],
     )
-    async def test_that_do_not(self, api: Api, method: str, path: str, given: str) -> None:
+    async def test_a_stale_if_match_returns_412(
+        self, api: Api, method: str, path: str, given: str
+    ) -> None:
         before = await api.create(name="report")
         sent: dict[str, Any] = {"headers": {"If-Match": given}}
         if method in {"PUT", "PATCH"}:
@@ -240,19 +242,19 @@ class TestConditions:
         assert await api.get(REPORT) == before
 
     @pytest.mark.parametrize("given", ["abc", '"1', ",", ""])
-    async def test_that_are_none(self, api: Api, given: str) -> None:
+    async def test_a_malformed_if_match_is_rejected(self, api: Api, given: str) -> None:
         await api.create(name="report")
         sent = {"headers": {"If-Match": given}, "json": {}}
         assert await api.problems("PATCH", REPORT, **sent) == [("If-Match", "pattern")]
 
     @pytest.mark.parametrize("given", ["*", '"1"'])
-    async def test_if_match_of_a_job_that_is_not_there(self, api: Api, given: str) -> None:
+    async def test_if_match_fails_for_an_unknown_job(self, api: Api, given: str) -> None:
         sent = {"headers": {"If-Match": given}, "json": JOB}
         answer = await api.ask("PUT", REPORT, status=412, **sent)
         assert answer.json()["detail"].startswith("there is no job 'report'")
         await api.ask("PATCH", REPORT, status=404, **sent)
 
-    async def test_create_only(self, api: Api) -> None:
+    async def test_if_none_match_only_creates(self, api: Api) -> None:
         sent = {"headers": {"If-None-Match": "*"}, "json": JOB}
         await api.ask("PUT", REPORT, status=201, **sent)
         answer = await api.ask("PUT", REPORT, status=412, **sent)
@@ -260,7 +262,7 @@ class TestConditions:
         sent["headers"] = {"If-None-Match": '"1"'}
         assert await api.problems("PUT", REPORT, **sent) == [("If-None-Match", "pattern")]
 
-    async def test_a_change_in_between(self) -> None:
+    async def test_a_concurrent_change_is_merged_unless_if_match_is_given(self) -> None:
         """Without a condition the change is decided anew, with one it is refused."""
         racing: list[Api] = []
 
@@ -284,7 +286,7 @@ class TestConditions:
                 headers={"If-Match": '"3"'},
             )
 
-    async def test_changes_without_end(self) -> None:
+    async def test_endless_contention_returns_409(self) -> None:
         depth = 0
 
         async def before(method: str) -> None:
@@ -326,7 +328,7 @@ class TestTimers:
         job = (await api.ask("PATCH", REPORT, json={"tags": ["x"]})).json()
         assert job["next_fire_at"] == format_instant(NOW + MINUTE)
 
-    async def test_overdue_fires_of_another_schedule_are_skipped_in_the_open(
+    async def test_overdue_fires_of_another_schedule_are_recorded_as_skipped(
         self, api: Api
     ) -> None:
         await api.create(name="report", schedule={"every": "1m"})
@@ -341,7 +343,7 @@ class TestTimers:
         assert job["last_execution"]["id"] == skipped["id"]
         assert isinstance(api.news[-1], ExecutionsChanged)
 
-    async def test_others_hear_when_it_is_due(self, api: Api) -> None:
+    async def test_an_edit_publishes_the_new_due_time(self, api: Api) -> None:
         await api.create(name="report", schedule={"every": "1h"})
         await api.ask("PATCH", REPORT, json={"schedule": {"every": "1m"}})
         news = api.news[-1]
@@ -383,7 +385,7 @@ class TestTimers:
         job = (await api.ask("POST", f"{REPORT}/resume")).json()
         assert job["next_fire_at"] == format_instant(NOW + HOUR)
 
-    async def test_a_cancelled_job(self, api: Api) -> None:
+    async def test_an_edit_can_reactivate_a_cancelled_job(self, api: Api) -> None:
         await api.create(name="report")
         await api.ask("POST", f"{REPORT}/cancel")
         still: Sequence[tuple[str, Any]] = [("PUT", JOB), ("PATCH", {"tags": ["x"]})]

@@ -1,4 +1,4 @@
-"""Whoever asks too often is told so, and when to come back."""
+"""Rate limits and their Retry-After responses."""
 
 from collections.abc import AsyncIterator, Callable
 from dataclasses import replace
@@ -63,7 +63,7 @@ async def door() -> AsyncIterator[Door]:
     await rates.close()
 
 
-async def test_the_sixth_write_is_refused_and_told_when_to_come_back(door: Door) -> None:
+async def test_the_sixth_write_is_refused_with_a_retry_after(door: Door) -> None:
     for left in (4, 3, 2, 1, 0):
         answer = await door.ask()
         assert answer.status_code == 201
@@ -102,7 +102,7 @@ async def test_addresses_are_counted_apart(door: Door) -> None:
     assert await door.statuses(1, address="192.0.2.2") == [201]
 
 
-async def test_who_has_a_network_of_ipv6_has_one_address(door: Door) -> None:
+async def test_an_ipv6_network_counts_as_one_address(door: Door) -> None:
     for number in range(5):
         assert await door.statuses(1, address=f"2001:db8::{number}") == [201]
     assert await door.statuses(1, address="2001:db8::ffff") == [429]
@@ -120,7 +120,7 @@ async def test_keys_are_counted_apart(door: Door, header: str) -> None:
     assert await door.statuses(1, **{header: f"{prefix}one"}, address="192.0.2.7") == [429]
 
 
-async def test_keys_that_are_made_up_gain_nothing(door: Door) -> None:
+async def test_invented_keys_do_not_bypass_the_limit(door: Door) -> None:
     found = [(await door.ask(x_api_key=f"made-up-{n}")).status_code for n in range(51)]
     assert found == [201] * 50 + [429]
 
@@ -176,7 +176,7 @@ async def test_the_limit_of_a_key_applies_when_the_default_is_off():
     await rates.close()
 
 
-async def test_a_store_that_is_away_is_told_as_that_and_not_as_a_fault(
+async def test_an_unavailable_store_is_not_reported_as_an_internal_error(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     store = InMemory()
@@ -218,7 +218,7 @@ async def test_reads_have_a_limit_of_their_own(door: Door) -> None:
 
 
 @pytest.mark.parametrize("path", ["/healthz", "/readyz", "/metrics"])
-async def test_whoever_watches_the_node_is_never_refused(door: Door, path: str) -> None:
+async def test_monitoring_routes_are_never_rate_limited(door: Door, path: str) -> None:
     for _ in range(110):
         answer = await door.ask("GET", path)
         assert answer.status_code == 200
@@ -226,12 +226,12 @@ async def test_whoever_watches_the_node_is_never_refused(door: Door, path: str) 
 
 
 @pytest.mark.parametrize("text", ["100/minute", "5 per second", "1000/2 hours", "off", "OFF"])
-def test_rates_that_can_be_read(text: str) -> None:
+def test_valid_rates_are_parsed(text: str) -> None:
     assert (parse_rate(text) is None) == (text.lower() == "off")
 
 
 @pytest.mark.parametrize("text", ["", "100", "0/minute", "-1/minute", "a/minute", "100/eon"])
-def test_rates_that_cannot(text: str) -> None:
+def test_invalid_rates_are_rejected(text: str) -> None:
     with pytest.raises(ValueError, match="is not a rate"):
         parse_rate(text)
 
@@ -263,7 +263,7 @@ UNKNOWN = {"X-API-Key": "tcs_zzzzzzzz_" + "z" * 43}
 
 
 @pytest.mark.needs("redis")
-async def test_who_guesses_is_slowed_down_on_all_nodes(
+async def test_guessing_is_throttled_on_all_nodes(
     server: RedisServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each node by itself would let as many pass again."""
@@ -300,7 +300,7 @@ async def test_who_guesses_is_slowed_down_on_all_nodes(
 
 
 @pytest.mark.needs("redis")
-async def test_guesses_are_counted_here_while_redis_is_away() -> None:
+async def test_guesses_are_counted_locally_while_redis_is_down() -> None:
     server = RedisServer()
     rates = RateCounters(redis=server.url)
     gate = make_guarded(InMemory())

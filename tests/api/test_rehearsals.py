@@ -1,4 +1,4 @@
-"""The coming year, played before jobs are put."""
+"""Rehearsing the coming year before jobs are saved."""
 
 from typing import Any
 
@@ -23,7 +23,7 @@ async def rehearse(api: Api, *jobs: Any, **times: Any) -> dict[str, Any]:
     return told
 
 
-async def test_a_change_is_told_by_its_fires_and_nothing_is_stored(api: Api) -> None:
+async def test_a_change_is_described_by_its_fires_and_nothing_is_stored(api: Api) -> None:
     await api.ask("PUT", f"{JOBS}/report", status=201, json=named("report", "0 9 * * MON"))
     told = await rehearse(api, named("report", "0 10 * * MON"), named("fresh", "0 0 1 1 *"))
     assert told["since"] == format_instant(NOW)
@@ -55,7 +55,7 @@ async def test_crowds_are_counted_with_all_jobs_that_call_the_same_host(api: Api
     ]
 
 
-async def test_a_job_that_took_longer_than_its_new_interval_is_told(api: Api) -> None:
+async def test_a_job_that_took_longer_than_its_new_interval_is_reported(api: Api) -> None:
     await api.create(name="import", schedule={"every": "1h"})
     api.clock.now += HOUR
     (claim,) = await api.claim()
@@ -92,12 +92,12 @@ async def test_the_time_can_be_chosen(api: Api) -> None:
         ({"jobs": [named("a", "@daily")], "untill": None}, "untill"),
     ],
 )
-async def test_what_cannot_be_rehearsed_names_the_field(api: Api, body: Any, field: str) -> None:
+async def test_an_invalid_rehearsal_names_the_field(api: Api, body: Any, field: str) -> None:
     found = await api.problems("POST", REHEARSE, json=body)
     assert found[0][0] == field
 
 
-async def test_a_job_that_fires_no_more_is_told_as_put_would_leave_it() -> None:
+async def test_a_job_that_fires_no_more_is_reported_as_put_would_leave_it() -> None:
     async with serving(InMemory()) as api:
         soon = format_instant(NOW + HOUR)
         await api.create(name="once", schedule={"at": soon})

@@ -1,4 +1,4 @@
-"""Running again many executions that failed."""
+"""Bulk retries of failed executions."""
 
 import asyncio
 from typing import Any
@@ -42,7 +42,7 @@ async def waiting(api: Api) -> list[str]:
     return sorted(one["job_name"] for one in found["items"])
 
 
-async def test_they_are_counted_first_and_run_once(api: Api) -> None:
+async def test_failed_executions_are_counted_first_and_retried_once(api: Api) -> None:
     await fail(api, "import", 2)
     await fail(api, "report", delivery="at_most_once")
     counted = {"found": 3, "more": False, "jobs": 2, "at_most_once": 1}
@@ -55,7 +55,7 @@ async def test_they_are_counted_first_and_run_once(api: Api) -> None:
     assert len(await waiting(api)) == 3
 
 
-async def test_what_fails_again_can_be_run_again(api: Api) -> None:
+async def test_a_failed_retry_can_be_retried(api: Api) -> None:
     await fail(api, "import", 2)
     await retry(api)
     await api.run(ok=False)
@@ -63,7 +63,7 @@ async def test_what_fails_again_can_be_run_again(api: Api) -> None:
 
 
 @pytest.mark.parametrize("headers", [{}, {"Idempotency-Key": "k"}])
-async def test_what_somebody_ran_again_is_left_out(api: Api, headers: dict[str, str]) -> None:
+async def test_an_already_retried_execution_is_left_out(api: Api, headers: dict[str, str]) -> None:
     await fail(api, "import", 2)
     newest = (await api.get(EXECUTIONS))["items"][0]["id"]
     await api.ask("POST", f"{EXECUTIONS}/{newest}/retry", status=202, headers=headers)
@@ -72,7 +72,7 @@ async def test_what_somebody_ran_again_is_left_out(api: Api, headers: dict[str, 
     assert (await retry(api))["started"] == 1
 
 
-async def test_by_time_error_job_and_tag(api: Api) -> None:
+async def test_bulk_retries_are_filtered_by_time_error_job_and_tag(api: Api) -> None:
     await fail(api, "import", 3, tags=["nightly"])
     await fail(api, "report")
     first = format_instant(NOW + MINUTE)
@@ -216,9 +216,9 @@ async def test_one_request_is_bounded(api: Api, monkeypatch: pytest.MonkeyPatch)
         ({**ALL, "state": "succeeded"}, ("state", "unknown_field")),
     ],
 )
-async def test_what_is_wrong_is_named(api: Api, body: Any, problem: tuple[str, str]) -> None:
+async def test_an_invalid_field_is_named(api: Api, body: Any, problem: tuple[str, str]) -> None:
     assert await api.problems("POST", RETRIES, json=body) == [problem]
 
 
-async def test_an_unknown_job(api: Api) -> None:
+async def test_an_unknown_job_returns_404(api: Api) -> None:
     await api.ask("POST", RETRIES, status=404, json={**ALL, "job": "nobody"})

@@ -192,11 +192,11 @@ async def call(client: httpx.AsyncClient, method: str, path: str, ref: str) -> h
     return await client.request(method, where)
 
 
-def test_what_is_public_is_what_is_listed_here() -> None:
+def test_only_the_listed_routes_are_public() -> None:
     assert {one[:2] for one in ROUTES if one[2].public} == PUBLIC
 
 
-def test_every_route_needs_what_is_listed_here() -> None:
+def test_every_route_requires_its_listed_permission() -> None:
     found = {one[:2]: one[2].action for one in GUARDED}
     assert {place: action for place, action in found.items() if action != "read"} == {
         place: None if word is None else Action(word)
@@ -208,7 +208,7 @@ def test_every_route_needs_what_is_listed_here() -> None:
     assert len(GUARDED) >= 30
 
 
-def test_a_route_that_declares_no_need_makes_no_application() -> None:
+def test_a_route_without_a_declared_permission_fails_at_startup() -> None:
     app = FastAPI()
     app.router.route_class = Route
 
@@ -232,7 +232,7 @@ def test_a_route_that_declares_no_need_makes_no_application() -> None:
         {"Cookie": "tocsin_session=nonsense; a=\x7f; =;"},
     ],
 )
-async def test_nothing_is_told_to_who_has_no_key_or_a_wrong_one(
+async def test_a_missing_or_wrong_key_discloses_nothing(
     api: Guarded, headers: dict[str, str]
 ) -> None:
     for method, path, _ in GUARDED:
@@ -280,13 +280,13 @@ async def test_a_key_that_is_limited_to_an_action_does_nothing_else(
         assert (answer.status_code == 403) is refused, f"{method} {path}: {answer.text}"
 
 
-async def test_a_public_route_does_not_mind_a_wrong_key(api: Guarded) -> None:
+async def test_a_public_route_ignores_a_wrong_key(api: Guarded) -> None:
     for client in (api.anonymous, api.client("wrong")):
         for path in ("/healthz", "/readyz", "/api/openapi.json", "/api/docs"):
             assert (await client.get(path)).status_code == 200
 
 
-async def test_what_is_public_tells_no_figures(api: Guarded) -> None:
+async def test_public_routes_disclose_no_statistics(api: Guarded) -> None:
     api.api.checks[0] = type(api.api.checks[0])(name="store", ok=False, detail="host db1 is down")
     limited = await api.of(role="viewer")
     for client in (api.anonymous, limited):
@@ -299,7 +299,7 @@ async def test_what_is_public_tells_no_figures(api: Guarded) -> None:
     assert "db1" in (await api.api.client.get("/readyz")).text
 
 
-async def test_the_echo_does_not_say_what_a_page_may_not_know(api: Guarded) -> None:
+async def test_the_echo_omits_credentials(api: Guarded) -> None:
     client = api.client("secret-1", Cookie="tocsin_session=secret-2", X_API_Key="secret-1")
     answer = await client.get("/api/v1/demo/echo", headers={"X-Other": "shown"})
     assert "secret" not in answer.text

@@ -95,7 +95,7 @@ async def test_the_limit_of_another_rule_hides_no_lateness(api):
 
 
 @pytest.mark.parametrize(("rule", "limit"), [({"longest_run": "10s"}, 10_000), ({}, 360_000)])
-async def test_a_call_that_hangs_is_told_of_once_while_it_is_under_way(api, rule, limit):
+async def test_a_hanging_call_alerts_once_while_it_runs(api, rule, limit):
     await api.ask("PUT", "/api/v1/rules/slow", json=rule, status=201)
     policies = await api.store.refresh_policies()
     await api.create(schedule={"every": "5m"}, target={"url": "https://a.example", "timeout": "1h"})

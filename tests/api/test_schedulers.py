@@ -81,7 +81,7 @@ async def test_a_program_registers_and_may_repeat_it(api: Api, prefix: str, one:
     assert await api.get(one) == changed
 
 
-async def test_what_a_person_edited_stays_as_it_is(api: Api) -> None:
+async def test_registration_keeps_manual_edits(api: Api) -> None:
     await register(api, owner_email="ops@example.com")
     edited = {"owner": "db team", "schedule": {"cron": "0 0 * * *"}}
     await api.ask("PATCH", "/api/v1/monitors/billing-7f3a", json=edited)
@@ -108,14 +108,14 @@ async def test_a_status_carries_its_details(api: Api, one: str) -> None:
     assert failed["error_message"] == "disk full"
 
 
-async def test_the_id_of_the_address_wins(api: Api, one: str) -> None:
+async def test_the_id_in_the_url_takes_precedence(api: Api, one: str) -> None:
     await register(api)
     assert (await tell(api, one, "running", scheduler_id="another"))["scheduler_id"] == (
         WHO["scheduler_id"]
     )
 
 
-async def test_a_heartbeat_is_heard(api: Api, prefix: str, one: str) -> None:
+async def test_a_heartbeat_is_recorded(api: Api, prefix: str, one: str) -> None:
     await register(api, prefix)
     await tell(api, one, "running")
     api.clock.now += MINUTE
@@ -168,7 +168,7 @@ async def test_the_list_is_a_bare_array_of_registered_programs_only(api: Api, pr
     assert all(set(each) == FIELDS for each in found)
 
 
-async def test_what_is_not_registered_is_not_found(api: Api, one: str) -> None:
+async def test_an_unregistered_program_is_not_found(api: Api, one: str) -> None:
     body = {**WHO, "status": "running", "timestamp": format_instant(NOW)}
     await api.ask("PUT", f"{one}/status", status=404, json=body)
     await api.ask("POST", f"{one}/heartbeat", status=404)
@@ -222,7 +222,9 @@ async def test_sixty_services_with_one_key_start_together() -> None:
     await rates.close()
 
 
-async def test_one_program_has_a_limit(api: Api, one: str, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_reports_are_rate_limited_per_program(
+    api: Api, one: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(ingest, "MAX_REPORTS_PER_MINUTE", 5)
     await register(api)
     for _ in range(ingest.MAX_REPORTS_PER_MINUTE):
@@ -236,7 +238,7 @@ async def test_one_program_has_a_limit(api: Api, one: str, monkeypatch: pytest.M
 # --- sloppy and hostile input -------------------------------------------------------------------
 
 
-async def test_null_in_optional_fields_is_nothing(api: Api, one: str) -> None:
+async def test_null_in_optional_fields_is_ignored(api: Api, one: str) -> None:
     made = await register(api, owner_email=None, alert_user_id=None, schedule=None, team=None)
     assert (made["owner_email"], made["alert_user_id"]) == (None, None)
     nothing = {"execution_time_ms": None, "error_message": None, "metadata": None, "host": None}
@@ -253,7 +255,7 @@ async def test_numbers_may_be_text_and_text_may_be_a_number(api: Api) -> None:
 
 
 @pytest.mark.parametrize("lasted", [-1, "soon", True, [1], 1e300, "inf", "9" * 400])
-async def test_a_duration_that_is_none_is_left_aside(api: Api, one: str, lasted: Any) -> None:
+async def test_an_invalid_duration_is_ignored(api: Api, one: str, lasted: Any) -> None:
     await register(api)
     assert (await tell(api, one, "completed", execution_time_ms=lasted))["status"] == "completed"
 
@@ -282,7 +284,7 @@ def test_times_are_read_in_every_form(text: object) -> None:
 
 
 @pytest.mark.parametrize("text", [None, "", "now", 0, "0", -5, True, {}, "0001-01-01T00:00:00", 17])
-def test_what_is_no_time_counts_as_now(text: object) -> None:
+def test_an_invalid_time_counts_as_now(text: object) -> None:
     assert read_timestamp(text, NOW) is None
 
 

@@ -1,4 +1,4 @@
-"""The OpenAPI document held against the API: no 5xx, no answer that is not described.
+"""The API matches its OpenAPI document: no 5xx and no undocumented response.
 
 Each operation is asked what its description allows and what it forbids, with made-up references
 and with those of things that are there. The seed is fixed, so a failure replays.
@@ -175,7 +175,7 @@ def each_operation(schema: Any) -> Callable[[Callable[..., None]], Callable[...,
 @pytest.mark.exhaustive
 @each_operation(SCHEMA)
 @FEW
-def test_with_made_up_references(case: schemathesis.Case) -> None:
+def test_responses_match_the_schema_for_unknown_references(case: schemathesis.Case) -> None:
     response = case.call(headers=KEY)
     checks = checks_for(response)
     # This operation rejects jobs one by one, within a response of status 200.
@@ -188,7 +188,7 @@ def test_with_made_up_references(case: schemathesis.Case) -> None:
 @pytest.mark.exhaustive  # tests/api/test_roles.py sends one request to each operation.
 @each_operation(FUZZED)
 @settings(FEW, max_examples=2)
-def test_without_a_key(case: schemathesis.Case) -> None:
+def test_generated_requests_without_a_key_are_rejected(case: schemathesis.Case) -> None:
     """Whatever is sent, it is refused before anything of it is looked at."""
     if case.operation.definition.raw["security"]:
         SERVER.guarded.watch.now += 60  # or it would be taken for guessing
@@ -208,7 +208,7 @@ def test_without_a_key(case: schemathesis.Case) -> None:
 
 @each_operation(FUZZED.include(path_regex=r"\{ref\}"))
 @FEW
-def test_with_references_to_what_is_there(case: schemathesis.Case) -> None:
+def test_responses_match_the_schema_for_existing_references(case: schemathesis.Case) -> None:
     case.path_parameters["ref"] = asyncio.run(_new_ref(case.path))
     # What was wrong with the reference is mended, and keys have no form.
     wrong = {

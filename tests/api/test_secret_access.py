@@ -58,7 +58,7 @@ async def test_each_role_may_do_what_is_listed_here(gate: Guarded, role: str) ->
             assert (status != 403) == ((method, path) in MAY[role]), f"{role} {method} {path}"
 
 
-async def test_an_admin_of_one_namespace_may_not_encrypt_all_anew(gate: Guarded) -> None:
+async def test_an_admin_of_one_namespace_may_not_encrypt_all_again(gate: Guarded) -> None:
     async with await gate.of(role="admin", namespace="a") as client:
         assert (await ask(client, "POST", f"{SECRETS}:rekey")).status_code == 403
         assert (await ask(client, "POST", f"{SIGNING}:reveal")).status_code == 200
@@ -92,7 +92,7 @@ async def test_namespaces_do_not_see_each_others_secrets(gate: Guarded) -> None:
         assert len(keys) == 2
 
 
-async def test_the_audit_log_tells_who_did_it_and_no_value(gate: Guarded) -> None:
+async def test_the_audit_log_records_the_actor_but_no_value(gate: Guarded) -> None:
     await gate.api.ask("PUT", f"{SECRETS}/TOKEN", status=201, json={"value": VALUE})
     await gate.api.ask("PUT", f"{SECRETS}/TOKEN", json={"value": VALUE + "-2"})
     await gate.api.ask("PUT", f"{SECRETS}/TOKEN", status=422, json={"value": "x"})

@@ -60,7 +60,7 @@ async def test_a_secret_is_set_listed_and_never_shown(api: Api) -> None:
         ("TOKEN", {"value": VALUE, "valeu": 1}, "valeu"),
     ],
 )
-async def test_what_is_no_secret_is_refused_without_being_repeated(
+async def test_an_invalid_secret_is_refused_without_being_repeated(
     api: Api, name: str, body: dict[str, Any], field: str
 ) -> None:
     answer = await api.ask("PUT", f"{SECRETS}/{name}", status=422, json=body)
@@ -143,7 +143,7 @@ async def test_a_job_shows_the_placeholder_and_not_the_value(api: Api) -> None:
         ({"signing": {}}, "signing.secret", "required"),
     ],
 )
-async def test_credentials_that_cannot_be_are_refused(
+async def test_invalid_credentials_are_rejected(
     api: Api, target: dict[str, Any], field: str, code: str
 ) -> None:
     await put(api, "TOKEN")
@@ -182,7 +182,7 @@ async def test_a_secret_made_on_another_node_is_known_at_once(api: Api) -> None:
     await api.create(**using())
 
 
-async def test_values_of_others_at_the_same_time_are_not_lost(api: Api) -> None:
+async def test_concurrent_writes_of_secrets_are_not_lost(api: Api) -> None:
     await put(api, "TOKEN")
     await asyncio.gather(*(put(api, "TOKEN", f"value {n}", status=200) for n in range(5)))
     assert (await api.get(SECRETS))["items"][0]["version"] == 6
@@ -242,7 +242,7 @@ async def test_a_rotation_gives_a_new_key_and_keeps_the_old_one_for_a_while(api:
 # --- the master key
 
 
-async def test_a_change_of_the_master_key_encrypts_everything_anew(store: Store) -> None:
+async def test_a_change_of_the_master_key_encrypts_everything_again(store: Store) -> None:
     old, new = b"o" * 32, b"n" * 32
 
     async def service(*keys: bytes) -> tuple[SecretService, Vault]:
@@ -268,7 +268,7 @@ async def test_a_change_of_the_master_key_encrypts_everything_anew(store: Store)
     assert only_old.has("default", "S2")
 
 
-async def test_rows_cannot_be_exchanged(store: Store) -> None:
+async def test_a_ciphertext_copied_to_another_secret_does_not_decrypt(store: Store) -> None:
     """Who can write to the database cannot give a job another secret than its own."""
     cipher = Cipher([b"k" * 32])
     vault = Vault(store=store, cipher=cipher, now=lambda: 1)

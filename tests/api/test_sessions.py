@@ -73,7 +73,7 @@ async def test_the_cookie_is_for_this_server_alone(api: Guarded) -> None:
         assert ADMIN not in answer.text
 
 
-async def test_over_tls_a_session_that_another_site_of_the_domain_planted_is_none(
+async def test_over_tls_a_session_that_another_site_of_the_domain_planted_is_ignored(
     api: Guarded,
 ) -> None:
     """`sub.tocsin.test` can set cookies for `tocsin.test`, but none that is called `__Host-…`."""
@@ -164,7 +164,7 @@ async def test_cookies_of_other_programs_on_this_host_do_not_end_a_session(
         assert answer.status_code == 200, sent
 
 
-async def test_nobody_signs_in_with_a_large_body(api: Guarded) -> None:
+async def test_a_large_sign_in_body_is_rejected(api: Guarded) -> None:
     """It would be kept for whoever sends it, a key or not."""
     answer = await api.anonymous.post(SESSION, content=b'{"key":"' + b"x" * 5_000)
     assert answer.status_code == 413
@@ -180,7 +180,7 @@ async def test_a_key_in_a_header_counts_and_not_the_cookie_beside_it(api: Guarde
     assert (await browser.get(JOBS, headers=wrong)).status_code == 401
 
 
-async def test_a_session_ends_with_its_time(api: Guarded) -> None:
+async def test_a_session_expires(api: Guarded) -> None:
     browser, _ = await sign_in(api)
     api.api.clock.now += HOUR - 1
     assert (await browser.get(SESSION)).status_code == 200

@@ -19,7 +19,7 @@ async def nightly(site):
     return site
 
 
-async def test_it_runs_for_each_missed_time_and_for_no_other(nightly):
+async def test_a_standby_runs_for_each_missed_time_and_for_no_other(nightly):
     site = nightly
     for day in (12, 13, 14, 15):
         assert await site.go(f"{day}T02:00") == []
@@ -34,7 +34,9 @@ async def test_it_runs_for_each_missed_time_and_for_no_other(nightly):
 
 @pytest.mark.parametrize("status", ["started", "succeeded", "failed"])
 @pytest.mark.parametrize("time", ["12T01:58", "12T02:05"])
-async def test_any_sign_of_the_original_is_enough_and_counts_against_nobody(nightly, status, time):
+async def test_any_report_of_the_original_prevents_the_standby_without_an_alert(
+    nightly, status, time
+):
     site = nightly
     if time > "12T02:00":
         await site.go("12T02:00")
@@ -55,7 +57,7 @@ async def test_an_original_that_starts_very_late_runs_too(nightly):
     assert await nightly.outcomes("backup") == [("claimed", None)]
 
 
-async def test_a_paused_monitor_cannot_tell_so_the_run_is_reported_as_missed(nightly):
+async def test_with_a_paused_monitor_the_run_is_reported_as_missed(nightly):
     site = nightly
     await site.go("12T02:00")
     await site.api.ask("POST", f"{MONITORS}/nightly/pause")
@@ -85,7 +87,7 @@ async def test_a_report_that_a_paused_monitor_ignores_still_shows_that_the_origi
 
 @pytest.mark.parametrize("original_ran", [False, True])
 @pytest.mark.parametrize(("wait", "until"), [(None, "12T03:10"), ("1h", "12T04:00")])
-async def test_after_an_outage_it_waits_for_delayed_reports_as_long_as_the_monitor(
+async def test_after_an_outage_a_standby_waits_for_delayed_reports_as_long_as_the_monitor(
     nightly, wait, until, original_ran
 ):
     site = nightly

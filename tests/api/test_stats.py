@@ -1,4 +1,4 @@
-"""What pages show beside the lists: at a glance, day by day; and calls tried out."""
+"""Recent executions, daily counts, test calls and reconstructed requests."""
 
 import asyncio
 from dataclasses import replace
@@ -21,7 +21,9 @@ RECENT = f"{JOBS}:recent"
 
 
 class TestRecent:
-    async def test_newest_first_with_what_follows(self, api: Api) -> None:
+    async def test_recent_executions_come_newest_first_with_their_statistics(
+        self, api: Api
+    ) -> None:
         job = await api.create(schedule={"every": "1m"}, retry={"max_attempts": 1})
         await fire(api, job, "sssf")
         (one,) = (await api.get(RECENT, job=job["id"]))["items"]
@@ -35,7 +37,9 @@ class TestRecent:
         assert one["duration_ms"]["p95"] is not None
         assert one["executions"][0]["fire_time"] == format_instant(NOW + 4 * MINUTE)
 
-    async def test_so_many_of_each_in_the_order_asked_for(self, api: Api) -> None:
+    async def test_recent_executions_are_limited_per_job_in_the_requested_order(
+        self, api: Api
+    ) -> None:
         jobs = [await api.create(schedule={"every": "1m"}) for _ in range(2)]
         await fire(api, jobs[0], "sss")
         asked = [jobs[1]["id"], jobs[0]["id"], build.job().id]
@@ -48,13 +52,15 @@ class TestRecent:
         ("params", "field"),
         [({"job": ["x"]}, "job.0"), ({"job": ["0" * 36], "count": 51}, "count")],
     )
-    async def test_what_is_refused(self, api: Api, params: dict[str, Any], field: str) -> None:
+    async def test_an_invalid_query_for_recent_executions_is_rejected(
+        self, api: Api, params: dict[str, Any], field: str
+    ) -> None:
         found = await api.problems("GET", RECENT, params=params)
         assert [one for one, _ in found] == [field]
 
 
 class TestCalendar:
-    async def test_days_are_those_of_the_zone(self, api: Api) -> None:
+    async def test_calendar_days_follow_the_time_zone(self, api: Api) -> None:
         # NOW is midnight in UTC: one o'clock in Berlin, and still the day before in New York.
         job = await api.create(schedule={"every": "1m"}, retry={"max_attempts": 1})
         await fire(api, job, "sf")
@@ -75,7 +81,7 @@ class TestCalendar:
             }
             assert (before["succeeded"], before["any_failed"]) == (0, False)
 
-    async def test_a_day_with_too_many_still_tells_of_an_early_failure(
+    async def test_a_crowded_day_still_shows_an_early_failure(
         self, api: Api, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(job_history, "DAY_SAMPLE", 3)
@@ -92,12 +98,12 @@ class TestCalendar:
         (day,) = (await api.get(f"{JOBS}/{job['id']}/calendar", days=1))["items"]
         assert day["succeeded"] == 1
 
-    async def test_it_says_how_far_back_history_goes(self, api: Api) -> None:
+    async def test_the_calendar_shows_how_far_back_history_goes(self, api: Api) -> None:
         job = await api.create()
         found = await api.get(f"{JOBS}/{job['id']}/calendar", days=84)
         assert found["history_since"] == format_instant(NOW - 30 * DAY)
 
-    async def test_what_is_refused(self, api: Api) -> None:
+    async def test_an_invalid_calendar_query_is_rejected(self, api: Api) -> None:
         job = await api.create()
         path = f"{JOBS}/{job['id']}/calendar"
         assert await api.problems("GET", path, params={"timezone": "Berlin"}) == [
@@ -107,7 +113,7 @@ class TestCalendar:
         await api.ask("GET", f"{JOBS}/nobody/calendar", status=404)
 
 
-async def test_minutes_of_the_figures_are_added_up(api: Api) -> None:
+async def test_statistics_per_minute_are_added_up(api: Api) -> None:
     job = await api.create(schedule={"every": "1m"}, retry={"max_attempts": 1})
     await fire(api, job, "ssfsss")
     found = (await api.get("/api/v1/stats", step="5m"))["minutes"]
@@ -134,7 +140,7 @@ DEFINITION = {
 
 
 class TestTrial:
-    async def test_it_calls_and_stores_nothing(self) -> None:
+    async def test_a_test_call_is_sent_and_stores_nothing(self) -> None:
         failed = build.failed_attempt(error_kind=ErrorKind.TIMEOUT)
         async with serving(InMemory(), attempt=failed) as api:
             found = (await api.ask("POST", TRY, json=DEFINITION)).json()
@@ -159,7 +165,7 @@ class TestTrial:
         assert headers["Tocsin-Job-Name"] == "report"
         assert "abc" not in str(request)
 
-    async def test_what_could_not_be_saved_is_not_called(self) -> None:
+    async def test_an_invalid_definition_is_not_called(self) -> None:
         async with serving(InMemory(), attempt=build.attempt()) as api:
             wrong = DEFINITION | {"schedule": {"cron": "61 * * * *"}}
             found = await api.problems("POST", TRY, json=wrong)
@@ -171,14 +177,14 @@ class TestTrial:
             answer = await api.ask("POST", TRY, status=409, json=DEFINITION)
             assert answer.json()["code"] == "not_ready"
 
-    async def test_not_too_many_at_once(self, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def test_concurrent_test_calls_are_limited(self, monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr("tocsin.services.jobs.trials.MAX_TRIALS", 0)
         async with serving(InMemory(), attempt=build.attempt()) as api:
             answer = await api.ask("POST", TRY, status=409, json=DEFINITION)
             assert answer.json()["code"] == "too_many_trials"
             assert api.tried == []
 
-    async def test_one_key_cannot_take_the_places_of_all(self) -> None:
+    async def test_one_key_cannot_take_every_test_call_slot(self) -> None:
         async with guarded(InMemory(), attempt=build.attempt()) as gate:
             answered = asyncio.Event()
             call = gate.api.context.services.trials._call
@@ -205,14 +211,14 @@ class TestTrial:
             assert [one.status_code for one in answers] == [200] * 3
             assert (await greedy.post(TRY, json=DEFINITION)).status_code == 200
 
-    async def test_a_line_for_the_log_has_no_request(self) -> None:
+    async def test_a_log_target_has_no_request(self) -> None:
         async with serving(InMemory(), attempt=build.attempt()) as api:
             line = {"schedule": {"every": "1h"}, "target": {"log": "hello"}}
             assert (await api.ask("POST", TRY, json=line)).json()["request"] is None
 
 
 class TestSent:
-    async def test_the_request_of_an_execution(self, api: Api) -> None:
+    async def test_the_request_of_an_execution_is_reconstructed(self, api: Api) -> None:
         job = await api.create(schedule={"every": "1m"}, target=DEFINITION["target"])
         await fire(api, job, "s")
         (ran,) = (await api.get(EXECUTIONS))["items"]
@@ -224,7 +230,7 @@ class TestSent:
         trace = ran["id"].replace("-", "")
         assert headers["traceparent"] == f"00-{trace}-…-00"
 
-    async def test_it_says_that_the_job_was_changed_since(self, api: Api) -> None:
+    async def test_the_request_shows_that_the_job_was_changed_since(self, api: Api) -> None:
         job = await api.create(schedule={"every": "1m"})
         await fire(api, job, "s")
         (ran,) = (await api.get(EXECUTIONS))["items"]
@@ -234,7 +240,7 @@ class TestSent:
         assert found["current"] is False
         assert found["request"]["url"] == "https://example.com/other"
 
-    async def test_the_body_of_a_trigger(self, api: Api) -> None:
+    async def test_the_request_shows_the_body_of_a_trigger(self, api: Api) -> None:
         job = await api.create(schedule={"every": "1d"}, target=DEFINITION["target"])
         asked = await api.ask(
             "POST", f"{JOBS}/{job['id']}/trigger", status=202, json={"body": {"by": "hand"}}
@@ -242,7 +248,7 @@ class TestSent:
         found = await api.get(f"{EXECUTIONS}/{asked.json()['id']}/request")
         assert found["request"]["body"] == '{"by":"hand"}'
 
-    async def test_nothing_is_left_of_a_deleted_job(self, api: Api) -> None:
+    async def test_a_deleted_job_has_no_request_to_show(self, api: Api) -> None:
         job = await api.create(schedule={"every": "1m"})
         await fire(api, job, "s")
         (ran,) = (await api.get(EXECUTIONS))["items"]
@@ -250,7 +256,7 @@ class TestSent:
         await api.ask("GET", f"{EXECUTIONS}/{ran['id']}/request", status=404)
 
 
-def test_what_is_no_text_is_not_shown_as_text() -> None:
+def test_binary_content_is_not_shown_as_text() -> None:
     from tocsin.delivery.preview import preview_request
     from tocsin.domain.targets.http import BodyKind, HttpTarget
 

@@ -32,7 +32,7 @@ async def run_some(api: Api, *, failed: int, succeeded: int) -> None:
 
 
 @pytest.mark.parametrize("path", ["/healthz", "/readyz", "/metrics", JOBS, "/api/v1/events"])
-async def test_head_is_answered_as_get_without_its_content(api: Api, path: str) -> None:
+async def test_head_responds_like_get_without_a_body(api: Api, path: str) -> None:
     answer = await api.client.head(path)
     assert answer.status_code == 200
     assert answer.headers["content-type"]
@@ -40,7 +40,7 @@ async def test_head_is_answered_as_get_without_its_content(api: Api, path: str) 
 
 
 class TestHealth:
-    async def test_of_an_idle_service(self, api: Api) -> None:
+    async def test_an_idle_service_is_healthy(self, api: Api) -> None:
         assert await api.get("/healthz") == {
             "status": "ok",
             "version": "0.0.test",
@@ -52,23 +52,23 @@ class TestHealth:
             "reason": None,
         }
 
-    async def test_degraded_where_too_many_failed(self, api: Api) -> None:
+    async def test_health_is_degraded_above_the_failure_threshold(self, api: Api) -> None:
         await run_some(api, failed=1, succeeded=4)
         health = await api.get("/healthz")
         assert (health["status"], health["failed_ratio"]) == ("degraded", 0.2)
         assert health["reason"] == "1 of 5 executions failed within the last 10m"
 
-    async def test_the_threshold_itself_is_fine(self) -> None:
+    async def test_health_is_ok_at_exactly_the_threshold(self) -> None:
         async with serving(InMemory(), degraded_ratio=0.2) as api:
             await run_some(api, failed=1, succeeded=4)
             assert (await api.get("/healthz"))["status"] == "ok"
 
-    async def test_failures_are_forgotten(self, api: Api) -> None:
+    async def test_old_failures_do_not_affect_health(self, api: Api) -> None:
         await run_some(api, failed=1, succeeded=1)
         api.clock.now += 11 * MINUTE
         assert (await api.get("/healthz"))["status"] == "ok"
 
-    async def test_figures_are_kept_for_a_second(self, api: Api) -> None:
+    async def test_health_statistics_are_cached_for_a_second(self, api: Api) -> None:
         assert (await api.get("/healthz"))["failed"] == 0
         await run_some(api, failed=1, succeeded=0)
         api.clock.now = NOW + 999
@@ -76,7 +76,7 @@ class TestHealth:
         api.clock.now = NOW + MINUTE
         assert (await api.get("/healthz"))["failed"] == 1
 
-    async def test_a_store_that_does_not_answer(self) -> None:
+    async def test_an_unavailable_store_degrades_health(self) -> None:
         async def fail(_: str) -> None:
             raise StoreUnavailable("gone")
 
@@ -87,7 +87,7 @@ class TestHealth:
 
 
 class TestReadiness:
-    async def test_with_reasons(self, api: Api) -> None:
+    async def test_readiness_lists_its_checks_with_reasons(self, api: Api) -> None:
         assert await api.get("/readyz") == {
             "ready": True,
             "checks": [{"name": "store", "ok": True, "detail": ""}],
@@ -99,7 +99,7 @@ class TestReadiness:
         assert answer.json()["checks"][1] == {"name": "engine", "ok": False, "detail": "no lease"}
 
     @pytest.mark.parametrize("hangs", [False, True])
-    async def test_is_told_whatever_the_store_does(
+    async def test_readiness_responds_although_the_store_fails(
         self, monkeypatch: pytest.MonkeyPatch, hangs: bool
     ) -> None:
         """Who asks with a key cannot be known then, and is answered as one without."""
@@ -124,7 +124,7 @@ class TestReadiness:
 
 
 class TestMetrics:
-    async def test_levels_of_the_store(self, api: Api) -> None:
+    async def test_metrics_include_the_gauges_of_the_store(self, api: Api) -> None:
         await api.create(name="report")
         await api.create(name="other")
         await api.ask("POST", f"{REPORT}/pause")
@@ -151,7 +151,7 @@ class TestMetrics:
         ):
             assert line in lines
 
-    async def test_a_store_that_does_not_answer(self) -> None:
+    async def test_metrics_report_an_unavailable_store_as_down(self) -> None:
         async def fail(_: str) -> None:
             raise StoreUnavailable("gone")
 
@@ -163,7 +163,7 @@ class TestMetrics:
 
 
 class TestStats:
-    async def test_of_an_idle_service(self, api: Api) -> None:
+    async def test_an_idle_service_has_empty_statistics(self, api: Api) -> None:
         stats = await api.get("/api/v1/stats")
         assert stats == {
             "window": "1h",
@@ -195,7 +195,7 @@ class TestStats:
             },
         }
 
-    async def test_of_a_busy_one(self, api: Api) -> None:
+    async def test_statistics_count_executions_and_list_the_next_fires(self, api: Api) -> None:
         await run_some(api, failed=1, succeeded=3)
         await api.create(name="later", schedule={"every": "1h"})
         await api.ask("POST", f"{REPORT}/trigger", status=202)
@@ -224,7 +224,7 @@ class TestStats:
 
 
 class TestJobStats:
-    async def test_over_a_window(self, api: Api) -> None:
+    async def test_job_statistics_cover_the_requested_window(self, api: Api) -> None:
         await run_some(api, failed=1, succeeded=4)
         stats = await api.get(f"{REPORT}/stats", window="10m")
         assert stats["complete"] is True
@@ -237,7 +237,7 @@ class TestJobStats:
         assert later["executions"]["succeeded"] == 3
         assert later["since"] == format_instant(NOW + 3 * MINUTE)
 
-    async def test_without_any(self, api: Api) -> None:
+    async def test_a_job_without_executions_has_null_statistics(self, api: Api) -> None:
         await api.create(name="report")
         stats = await api.get(f"{REPORT}/stats")
         assert stats["success_ratio"] is None
@@ -261,7 +261,7 @@ class TestJobStats:
 
 
 class TestPreview:
-    async def test_of_a_job(self, api: Api) -> None:
+    async def test_a_job_preview_lists_its_next_fire_times(self, api: Api) -> None:
         schedule = {"cron": "30 1 * * *", "timezone": "Europe/Berlin"}
         await api.create(name="report", schedule=schedule)
         shown = await api.get(f"{REPORT}/preview", count=2, after="2026-03-27T12:00:00+01:00")
@@ -283,26 +283,26 @@ class TestPreview:
             "errors": [],
         }
 
-    async def test_ten_from_now_on_where_nothing_is_said(self, api: Api) -> None:
+    async def test_a_preview_defaults_to_ten_fires_from_now(self, api: Api) -> None:
         await api.create(name="report")
         items = (await api.get(f"{REPORT}/preview"))["items"]
         assert len(items) == 10
         assert items[0]["fire_time"] == format_instant(NOW + 15 * MINUTE)
 
-    async def test_of_a_schedule_that_is_not_saved(self, api: Api) -> None:
+    async def test_an_unsaved_schedule_can_be_previewed(self, api: Api) -> None:
         body = {"schedule": {"cron": "0 3 * * *", "timezone": "Europe/Berlin"}, "count": 2,
                 "after": "2026-03-28T12:00:00Z"}  # fmt: skip
         shown = (await api.ask("POST", "/api/v1/schedules:preview", json=body)).json()
         assert [one["offset_changed"] for one in shown["items"]] == [True, False]
         assert api.news == []
 
-    async def test_a_one_time_schedule_shows_one(self, api: Api) -> None:
+    async def test_a_one_time_schedule_shows_one_fire(self, api: Api) -> None:
         body = {"schedule": {"at": format_instant(NOW + DAY)}}
         shown = (await api.ask("POST", "/api/v1/schedules:preview", json=body)).json()
         assert len(shown["items"]) == 1
         assert shown["errors"] == []
 
-    async def test_what_is_too_often_for_a_new_job_is_shown_and_told(self) -> None:
+    async def test_a_too_frequent_schedule_is_previewed_with_an_error(self) -> None:
         store = InMemory()
         body = {"schedule": {"cron": "* * * * * *"}, "count": 3}
         async with serving(store) as api:
@@ -328,7 +328,9 @@ class TestPreview:
             ({"schedule": {"every": "1m"}, "cnt": 5}, ("cnt", "unknown_field")),
         ],
     )
-    async def test_what_is_refused(self, api: Api, body: Any, problem: tuple[str, str]) -> None:
+    async def test_an_invalid_preview_request_is_rejected(
+        self, api: Api, body: Any, problem: tuple[str, str]
+    ) -> None:
         found = await api.problems("POST", "/api/v1/schedules:preview", json=body)
         assert [field for field, _ in found] == [problem[0]]
 
@@ -336,7 +338,7 @@ class TestPreview:
 class TestEcho:
     PATH = "/api/v1/demo/echo"
 
-    async def test_it_answers_what_it_was_sent(self) -> None:
+    async def test_the_echo_returns_the_request(self) -> None:
         async with serving(InMemory(), demo=True) as api:
             answer = await api.ask(
                 "POST", f"{self.PATH}?fail=0", content=b"hi \xff", headers={"X-A": "b"}
@@ -352,17 +354,19 @@ class TestEcho:
             assert (await api.get(self.PATH))["method"] == "GET"
 
     @pytest.mark.parametrize(("attempt", "status"), [("1", 503), ("2", 503), ("3", 200)])
-    async def test_first_attempts_fail(self, attempt: str, status: int) -> None:
+    async def test_the_echo_fails_the_first_attempts_on_request(
+        self, attempt: str, status: int
+    ) -> None:
         async with serving(InMemory(), demo=True) as api:
             sent = {"headers": {"Tocsin-Attempt": attempt}}
             await api.ask("POST", f"{self.PATH}?fail=2", status=status, **sent)
 
-    async def test_its_delay_is_bounded(self) -> None:
+    async def test_the_echo_delay_is_bounded(self) -> None:
         async with serving(InMemory(), demo=True) as api:
             await api.ask("GET", f"{self.PATH}?delay=1ms")
             answer = await api.ask("GET", f"{self.PATH}?delay=11s", status=422)
             assert answer.json()["errors"][0]["field"] == "delay"
 
-    async def test_it_is_only_there_for_the_demo(self, api: Api) -> None:
+    async def test_the_echo_exists_only_in_demo_mode(self, api: Api) -> None:
         await api.ask("POST", self.PATH, status=404)
         await api.ask("GET", f"{JOBS}?limit=1", status=200)

@@ -21,7 +21,7 @@ def window(since: int, until: int, **more: str) -> dict[str, str]:
 
 
 class TestTimeline:
-    async def test_past_and_future_on_one_axis(self, api: Api) -> None:
+    async def test_the_timeline_has_past_and_future_on_one_axis(self, api: Api) -> None:
         job = await api.create(name="often", schedule={"every": "1m"}, retry={"max_attempts": 1})
         await fire(api, job, "sf")
         found = await api.get(TIMELINE, **window(NOW, NOW + 10 * MINUTE, step="5m"))
@@ -71,7 +71,7 @@ class TestTimeline:
         assert set(fires.values()) == {3_600 + 720}
         assert len(fires) == 46
 
-    async def test_jobs_that_it_did_not_look_at_bound_it_too(
+    async def test_the_job_limit_shortens_the_complete_range(
         self, api: Api, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         for number in range(1, 5):
@@ -81,7 +81,7 @@ class TestTimeline:
         assert found["complete_until"] == format_instant(NOW + 2 * MINUTE)
         assert [one["fire_time"] for one in found["fires"]] == [format_instant(NOW + MINUTE)]
 
-    async def test_a_wider_window_is_not_answered_from_a_narrower_one(self, api: Api) -> None:
+    async def test_a_wider_window_is_not_served_from_a_narrower_one(self, api: Api) -> None:
         await api.create(schedule={"every": "1m"})
         for until, fires in ((5, 4), (60, 59), (5, 4)):
             found = await api.get(TIMELINE, **window(NOW, NOW + until * MINUTE))
@@ -98,7 +98,7 @@ class TestTimeline:
             (NOW, NOW + HOUR, "soon", "step"),
         ],
     )
-    async def test_what_is_refused(
+    async def test_an_invalid_timeline_window_is_rejected(
         self, api: Api, since: int, until: int, step: str, field: str
     ) -> None:
         found = await api.problems("GET", TIMELINE, params=window(since, until, step=step))
@@ -120,7 +120,7 @@ def past(*spans: dict[str, Any]) -> list[tuple[str, str, int, dict[str, int]]]:
 
 
 class TestLanes:
-    async def test_a_job_with_its_past_and_its_future(self, api: Api) -> None:
+    async def test_a_lane_has_the_past_and_future_of_its_job(self, api: Api) -> None:
         quiet = await api.create(name="quiet", schedule={"every": "1m"}, retry={"max_attempts": 1})
         await api.create(name="other", schedule={"at": format_instant(NOW + 3 * HOUR)})
         await fire(api, quiet, "sfs")
@@ -148,7 +148,7 @@ class TestLanes:
         days = [format_instant(NOW + n * DAY) for n in range(1, 7)]
         assert nightly["ahead"] == [{"since": one, "until": one, "count": 1} for one in days]
 
-    async def test_what_went_wrong_is_cut_out_of_a_band(self, api: Api) -> None:
+    async def test_failures_are_shown_separately_from_a_band(self, api: Api) -> None:
         often = job("often", at(NOW + DAY))
         rows = [
             execution(
@@ -172,7 +172,7 @@ class TestLanes:
         ]
         assert lane["past"][1]["execution_id"] == rows[14].id
 
-    async def test_more_than_may_be_counted_is_told_as_at_least(
+    async def test_a_count_beyond_the_limit_is_a_lower_bound(
         self, api: Api, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         monkeypatch.setattr(timeline_rows, "INITIAL_STEP_LIMIT", 2)
@@ -188,7 +188,7 @@ class TestLanes:
         assert lane["job_id"] == often["id"]
         assert [(one["count"], one["at_least"]) for one in lane["past"]] == [(4, True)]
 
-    async def test_those_that_failed_come_first_then_by_name(self, api: Api) -> None:
+    async def test_lanes_are_sorted_by_failure_and_then_by_name(self, api: Api) -> None:
         once = {"at": format_instant(NOW + MINUTE)}
         names = ("b", "a", "c", "failing")
         jobs = [
@@ -222,7 +222,7 @@ class TestLanes:
         ]
         assert [one["ahead"] for one in found["items"]] == [[], []]
 
-    async def test_a_stretch_that_is_all_past_or_all_to_come(self, api: Api) -> None:
+    async def test_a_window_may_be_entirely_past_or_future(self, api: Api) -> None:
         often = await api.create(name="often", schedule={"every": "1m"})
         await fire(api, often, "ss")
         (lane,) = (await api.get(LANES, **window(NOW, NOW + 2 * MINUTE)))["items"]
@@ -231,7 +231,7 @@ class TestLanes:
         (lane,) = found["items"]
         assert (lane["past"], len(lane["ahead"])) == ([], 2)
 
-    async def test_it_says_how_many_jobs_it_did_not_look_at(
+    async def test_the_response_counts_omitted_jobs(
         self, api: Api, monkeypatch: pytest.MonkeyPatch
     ) -> None:
         for number in range(5):
@@ -249,6 +249,8 @@ class TestLanes:
             ({"step": "90s"}, "step"),
         ],
     )
-    async def test_what_is_refused(self, api: Api, params: dict[str, Any], field: str) -> None:
+    async def test_an_invalid_lanes_query_is_rejected(
+        self, api: Api, params: dict[str, Any], field: str
+    ) -> None:
         found = await api.problems("GET", LANES, params=params)
         assert [one for one, _ in found] == [field]

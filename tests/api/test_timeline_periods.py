@@ -1,4 +1,4 @@
-"""What explains a history, over the API."""
+"""Pause, outage and silence periods in the API."""
 
 from typing import Any
 
@@ -14,7 +14,7 @@ async def bands(api: Api, **params: Any) -> list[dict[str, Any]]:
     return found
 
 
-async def test_a_pause_says_by_whom(api: Api) -> None:
+async def test_a_pause_period_names_its_actor(api: Api) -> None:
     job = await api.create(name="import")
     await api.create(name="other")
     await api.ask("POST", f"{JOBS}/import/pause")
@@ -49,7 +49,7 @@ async def test_an_outage_concerns_every_job(api: Api) -> None:
     assert outage["until"] == format_instant(NOW + HOUR)
 
 
-async def test_a_silence_concerns_what_it_names(api: Api) -> None:
+async def test_a_silence_applies_only_to_its_subjects(api: Api) -> None:
     await api.create(name="import", tags=["nightly"])
     await api.create(name="other")
     silence = {"when": {"tags": ["nightly"]}, "reason": "new disks"}
@@ -61,7 +61,7 @@ async def test_a_silence_concerns_what_it_names(api: Api) -> None:
     assert await bands(api, job="other") == []
 
 
-async def test_what_is_asked_for_is_bounded(api: Api) -> None:
+async def test_a_periods_query_is_bounded(api: Api) -> None:
     later = {"params": {"since": format_instant(NOW + HOUR)}}
     assert await api.problems("GET", BANDS, **later) == [("since", "out_of_range")]
     await api.ask("GET", BANDS, status=404, params={"job": "nobody"})

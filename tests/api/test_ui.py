@@ -1,4 +1,4 @@
-"""The pages: served at the root, nothing from elsewhere, and an answer where there are none."""
+"""Serving the web UI, and the response when it has not been built."""
 
 import gzip
 from collections.abc import AsyncIterator
@@ -29,7 +29,7 @@ async def built(tmp_path: Path) -> AsyncIterator[Api]:
 
 
 @pytest.mark.parametrize("path", ["/", *(f"/{page}" for page in PAGES), "/jobs/a.b/edit?tab=x&y=z"])
-async def test_every_page_is_the_one_page(built: Api, path: str) -> None:
+async def test_every_ui_route_serves_the_index_page(built: Api, path: str) -> None:
     answer = await built.ask("GET", path)
     assert answer.headers["content-type"] == "text/html; charset=utf-8"
     # What the page needs to know before its first request.
@@ -39,7 +39,7 @@ async def test_every_page_is_the_one_page(built: Api, path: str) -> None:
     assert answer.headers["cache-control"] == "no-cache"
 
 
-async def test_scripts_and_data_come_from_here_alone(built: Api) -> None:
+async def test_scripts_and_data_come_from_the_same_origin_only(built: Api) -> None:
     policy = (await built.ask("GET", "/")).headers["content-security-policy"]
     rules = dict(part.strip().split(" ", 1) for part in policy.split(";"))
     assert rules["default-src"] == "'none'"
@@ -49,7 +49,7 @@ async def test_scripts_and_data_come_from_here_alone(built: Api) -> None:
     assert "unsafe-eval" not in policy
 
 
-async def test_files_are_kept_for_good_and_sent_compressed(built: Api) -> None:
+async def test_files_are_cached_permanently_and_sent_compressed(built: Api) -> None:
     path = "/assets/index-abc.js"
     plain = await built.ask("GET", path, headers={"Accept-Encoding": "identity"})
     assert (plain.text, plain.headers.get("content-encoding")) == ("let a = 1", None)
@@ -81,9 +81,7 @@ BROWSER = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
 
 @pytest.mark.parametrize("path", ["/joobs", "/index.html", "/no/such/page?x=y", "/%00", "/Jobs"])
-async def test_a_mistyped_address_is_the_page_that_says_so_to_a_browser(
-    built: Api, path: str
-) -> None:
+async def test_a_browser_gets_the_not_found_page_for_an_unknown_url(built: Api, path: str) -> None:
     answer = await built.client.get(path, headers={"Accept": BROWSER})
     assert answer.status_code == 404
     assert answer.headers["content-type"] == "text/html; charset=utf-8"
@@ -106,7 +104,7 @@ async def test_a_mistyped_address_is_the_page_that_says_so_to_a_browser(
         ("GET", "/early.js", BROWSER),
     ],
 )
-async def test_programs_are_told_of_a_mistyped_address_in_problem_details(
+async def test_a_program_gets_problem_details_for_an_unknown_url(
     built: Api, method: str, path: str, accept: str
 ) -> None:
     answer = await built.ask(method, path, status=404, headers={"Accept": accept})
@@ -114,12 +112,12 @@ async def test_programs_are_told_of_a_mistyped_address_in_problem_details(
     assert answer.json()["code"] == "not_found"
 
 
-async def test_a_method_that_a_resource_does_not_know_is_no_page(built: Api) -> None:
+async def test_an_unsupported_method_does_not_return_the_ui(built: Api) -> None:
     answer = await built.ask("GET", "/api/v1/jobs:batch", status=405, headers={"Accept": BROWSER})
     assert answer.json()["code"] == "method_not_allowed"
 
 
-async def test_where_they_were_not_built_the_page_says_how() -> None:
+async def test_a_missing_ui_build_serves_build_instructions() -> None:
     for folder in (None, Path("/nowhere")):
         api = make_api(InMemory(), ui=folder)
         async with api.client:

@@ -1,4 +1,4 @@
-"""What is refused, and what is said about it."""
+"""Invalid job definitions and their error messages."""
 
 from typing import Any
 
@@ -169,7 +169,9 @@ def _name_of(value: object) -> str | None:
 
 
 @pytest.mark.parametrize(("fields", "problem"), REFUSED, ids=_name_of)
-async def test_refused(shared: Api, fields: dict[str, Any], problem: tuple[str, str]) -> None:
+async def test_an_invalid_definition_is_rejected_with_its_field_and_code(
+    shared: Api, fields: dict[str, Any], problem: tuple[str, str]
+) -> None:
     assert await shared.problems("POST", JOBS, json={**JOB, **fields}) == [problem]
     assert (await shared.get(JOBS))["items"] == []
 
@@ -202,13 +204,13 @@ ACCEPTED: list[dict[str, Any]] = [
 
 
 @pytest.mark.parametrize("fields", ACCEPTED, ids=lambda fields: next(iter(fields)))
-async def test_accepted(shared: Api, fields: dict[str, Any]) -> None:
+async def test_a_valid_definition_is_accepted(shared: Api, fields: dict[str, Any]) -> None:
     job = await shared.create(**fields)
     assert await shared.get(f"{JOBS}/{job['id']}") == job
     await shared.ask("DELETE", f"{JOBS}/{job['id']}", status=204)
 
 
-async def test_every_problem_is_told_at_once(shared: Api) -> None:
+async def test_every_problem_is_reported_at_once(shared: Api) -> None:
     job = {
         "schedule": {"cron": "61 * * * *", "timezone": "Mars/Olympus"},
         "target": {"url": "https://h:0", "headers": {"Host": "a", "B ": "c"}},
@@ -243,18 +245,18 @@ async def test_every_problem_is_told_at_once(shared: Api) -> None:
         (target(timeout="2d"), "2d is out of range; use 1ms to 1d"),
     ],
 )
-async def test_the_message_says_what_would_do(
+async def test_the_message_says_what_is_accepted(
     shared: Api, fields: dict[str, Any], hint: str
 ) -> None:
     answer = await shared.ask("POST", JOBS, status=422, json={**JOB, **fields})
     assert hint in answer.json()["errors"][0]["message"]
 
 
-async def test_repeated_tags_are_one(api: Api) -> None:
+async def test_repeated_tags_are_deduplicated(api: Api) -> None:
     assert (await api.create(tags=["b", "a", "b"]))["tags"] == ["b", "a"]
 
 
-async def test_one_answer_names_what_is_misshapen_and_what_breaks_a_rule(api: Api) -> None:
+async def test_one_response_reports_both_type_and_rule_errors(api: Api) -> None:
     job = {
         "name": "Report",
         "schedule": {"cron": "0 2 * *", "timezone": "Europe/Berln"},
@@ -285,7 +287,7 @@ async def test_one_answer_names_what_is_misshapen_and_what_breaks_a_rule(api: Ap
     }
 
 
-async def test_what_follows_from_a_misspelt_field_is_not_named(api: Api) -> None:
+async def test_a_misspelt_field_causes_no_follow_up_errors(api: Api) -> None:
     job = {"schedule": {"at": "2030-01-01T00:00:00Z"}, "target": {"ulr": "https://example.com"}}
     answer = await api.ask("POST", JOBS, status=422, json=job)
     assert [problem["field"] for problem in answer.json()["errors"]] == ["target.ulr"]
@@ -297,7 +299,7 @@ async def test_a_missing_part_does_not_hide_what_is_wrong_with_the_other(api: Ap
     assert fields == {"target", "schedule.cron"}
 
 
-async def test_a_code_that_is_no_text_is_shown_how_to_be_written(api: Api) -> None:
+async def test_a_numeric_status_code_gets_an_example_of_the_string_form(api: Api) -> None:
     job = {"schedule": {"every": "1h"}, "target": {"log": "x"}, "success": [200]}
     (problem,) = (await api.ask("POST", JOBS, status=422, json=job)).json()["errors"]
     assert problem["field"] == "success.0"

@@ -95,7 +95,7 @@ async def test_a_window_begins_with_its_period_and_then_at_the_last_success(api)
 
 
 @pytest.mark.parametrize("schedule", [None, {"every": "1h"}])
-async def test_without_an_earlier_scheduled_time_it_begins_at_the_creation(api, schedule):
+async def test_without_an_earlier_scheduled_time_a_window_begins_at_the_creation(api, schedule):
     api.clock.now += 15 * MINUTE
     await api.create(name="job", **WINDOWED | {"schedule": schedule})
     receiver = Receiver(api)

@@ -70,7 +70,7 @@ async def test_a_key_comes_back_as_it_was_stored(store: Store) -> None:
     assert await store.list_keys() == [key]
 
 
-async def test_what_is_not_limited_is_told_from_what_is_limited_to_nothing(store: Store) -> None:
+async def test_an_unrestricted_key_differs_from_one_restricted_to_nothing(store: Store) -> None:
     await store.add_key(build_key("1"))
     shut = Grant(role=Role.VIEWER, tags=frozenset())
     await store.add_key(build_key("2", grant=shut, created_at=NOW + 1))
@@ -117,7 +117,7 @@ async def test_a_revoked_key_stays_revoked(store: Store) -> None:
 ADMIN = Grant(role=Role.ADMIN, namespace="*")
 
 
-async def test_of_the_last_two_admins_one_is_left_whoever_revokes_whom_at_once(
+async def test_one_of_the_last_two_admins_survives_concurrent_revocations(
     store: Store,
 ) -> None:
     """Each sees the other one a moment before: only the transaction knows."""
@@ -149,7 +149,7 @@ async def test_of_the_last_two_admins_one_is_left_whoever_revokes_whom_at_once(
         {"grant": ADMIN, "revoked_at": NOW},
     ],
 )
-async def test_only_who_may_do_everything_for_ever_is_another_admin(
+async def test_only_an_unrestricted_key_without_expiry_counts_as_another_admin(
     store: Store, other: dict[str, Any]
 ) -> None:
     last = build_key("last", grant=ADMIN)
@@ -171,7 +171,7 @@ async def test_keys_that_work_are_counted_apart_from_those_that_have_ended(store
     assert await store.count_keys(NOW) == KeyCount(valid=2, invalid=2)
 
 
-async def test_of_the_keys_that_have_ended_the_last_ones_stay(store: Store) -> None:
+async def test_the_most_recently_ended_keys_are_kept(store: Store) -> None:
     for n in range(6):
         ended = {"revoked_at": NOW} if n % 2 else {"expires_at": NOW}
         await store.add_key(build_key(str(n), created_at=NOW - 10 + n, **ended))
@@ -189,7 +189,7 @@ async def test_keys_are_listed_by_namespace_in_the_order_of_their_creation(store
     assert [key.name for key in await store.list_keys("a")] == ["1", "3"]
 
 
-async def test_the_first_key_is_the_first(store: Store) -> None:
+async def test_only_one_first_key_is_stored(store: Store) -> None:
     first = build_key("1", origin=KeyOrigin.FIRST)
     assert await store.add_key(first, audit=[build_audit("key.create")])
     assert not await store.add_key(
@@ -214,7 +214,7 @@ async def test_of_nodes_that_start_at_once_one_makes_the_first_key(store: Store)
     assert len(await store.list_keys()) == 1
 
 
-async def test_the_use_of_a_key_only_moves_forward(store: Store) -> None:
+async def test_the_last_use_of_a_key_only_moves_forward(store: Store) -> None:
     key = build_key()
     await store.add_key(key)
     for at, after in ((NOW, NOW), (NOW - 1, NOW), (NOW + 5, NOW + 5)):
@@ -224,7 +224,7 @@ async def test_the_use_of_a_key_only_moves_forward(store: Store) -> None:
         assert found.last_used_at == after
 
 
-async def test_a_change_of_a_key_does_not_take_back_its_use(store: Store) -> None:
+async def test_a_change_of_a_key_does_not_reset_its_last_use(store: Store) -> None:
     key = build_key()
     await store.add_key(key)
     await store.record_key_use({key.id: NOW})
@@ -258,7 +258,7 @@ async def test_a_session_is_there_until_it_is_deleted(store: Store) -> None:
     assert sorted(await actions(store)) == ["session.create", "session.delete"]
 
 
-async def test_a_new_session_takes_those_that_have_expired_away(store: Store) -> None:
+async def test_a_new_session_deletes_expired_ones(store: Store) -> None:
     old, live = build_session("a", expires_at=NOW), build_session("b", expires_at=NOW + 1)
     await store.add_session(old)
     await store.add_session(live)
@@ -270,7 +270,7 @@ async def test_a_new_session_takes_those_that_have_expired_away(store: Store) ->
 # --- the audit log ------------------------------------------------------------------------------
 
 
-async def test_the_oldest_entries_are_deleted_and_that_is_told_where_there_were_any(
+async def test_deleting_old_audit_entries_is_itself_audited(
     store: Store,
 ) -> None:
     ids = [Uuid7(lambda n=n: NOW + n)() for n in range(5)]  # type: ignore[misc]
@@ -299,7 +299,7 @@ async def test_an_entry_comes_back_as_it_was_stored(store: Store) -> None:
     assert await audited(store) == [entry]
 
 
-async def test_entries_are_found_by_who_what_when_and_where_newest_first(store: Store) -> None:
+async def test_audit_entries_are_filtered_and_listed_newest_first(store: Store) -> None:
     clock = iter(range(NOW, NOW + 10 * SECOND, SECOND))
     new_id = Uuid7(lambda: at)
     entries = []
@@ -338,13 +338,13 @@ async def test_entries_are_found_by_who_what_when_and_where_newest_first(store: 
     assert await audited(store, since=delete.at, until=key.at) == [batch, delete]
 
 
-async def test_what_is_done_elsewhere_is_told_of_too(store: Store) -> None:
+async def test_audit_entries_can_be_added_on_their_own(store: Store) -> None:
     entries = [build_audit("one"), build_audit("two")]
     await store.add_audit(entries)
     assert await audited(store) == entries[::-1]
 
 
-async def test_what_changes_nothing_is_not_told_of(store: Store) -> None:
+async def test_a_write_without_effect_is_not_audited(store: Store) -> None:
     told = [build_audit("told")]
     one = job("a")
     await store.create_jobs([new_job(one)], limits=NO_LIMITS, request=request("k"), audit=told)
@@ -380,7 +380,7 @@ async def test_what_changes_nothing_is_not_told_of(store: Store) -> None:
     assert sorted(await actions(store)) == ["added", "cancelled", "told"]
 
 
-async def test_of_several_sets_of_jobs_those_that_were_stored_are_told_of(store: Store) -> None:
+async def test_only_the_stored_sets_of_jobs_are_audited(store: Store) -> None:
     await add(store, job("taken"))
     sets = [
         JobBatch(jobs=[new_job(job(name))], request=keyed, audit=[build_audit(f"set.{name}")])
@@ -390,7 +390,7 @@ async def test_of_several_sets_of_jobs_those_that_were_stored_are_told_of(store:
     assert sorted(await actions(store)) == ["set.a", "set.b"]
 
 
-async def test_a_change_is_told_of(store: Store) -> None:
+async def test_a_job_change_is_audited(store: Store) -> None:
     one = job("a")
     await add(store, one)
     changed = replace(one, version=2, status=JobStatus.PAUSED)
@@ -435,7 +435,7 @@ async def test_one_name_can_be_in_two_namespaces(store: Store) -> None:
     assert [view.job for view in page.items] == [there]
 
 
-async def test_the_figures_of_a_namespace_are_its_own(store: Store) -> None:
+async def test_statistics_are_separate_for_each_namespace(store: Store) -> None:
     await join(store)
     here, there = job("here"), job("there", namespace="there")
     await add(store, here, there)
@@ -510,7 +510,7 @@ async def test_the_last_call_of_a_deleted_job_counts_in_its_namespace_only(store
 # --- tags ---------------------------------------------------------------------------------------
 
 
-async def test_lists_can_be_limited_to_what_carries_one_of_some_tags(store: Store) -> None:
+async def test_lists_can_be_filtered_by_any_of_several_tags(store: Store) -> None:
     tagged = {"none": (), "a": ("a",), "b": ("b", "x"), "ab": ("a", "b")}
     made = [job(name, tags=tags) for name, tags in tagged.items()]
     await add(store, *made)

@@ -94,7 +94,7 @@ async def test_admission_sees_the_job_as_it_is(store: Store) -> None:
     assert witness.saw == [(of, LiveCounts(running=1))]
 
 
-async def test_admission_sees_what_is_claimed_and_what_waits(store: Store) -> None:
+async def test_admission_sees_claimed_and_waiting_executions(store: Store) -> None:
     of, first = await running_job(store, Overlap.QUEUE)
     witness = Witness()
 
@@ -112,7 +112,7 @@ async def test_admission_sees_what_is_claimed_and_what_waits(store: Store) -> No
     ]
 
 
-async def test_what_waits_for_a_retry_is_running(store: Store) -> None:
+async def test_an_execution_awaiting_a_retry_counts_as_running(store: Store) -> None:
     of, _ = await running_job(store, Overlap.SKIP)
     (claimed,) = await store.owned_claims("inc-a")
     await record(store, fail(claimed, NOW + 1), now=NOW + 1)
@@ -121,7 +121,7 @@ async def test_what_waits_for_a_retry_is_running(store: Store) -> None:
     assert [live for _, live in witness.saw] == [LiveCounts(running=1)]
 
 
-async def test_a_queued_one_that_was_claimed_is_running(store: Store) -> None:
+async def test_a_queued_execution_that_was_claimed_is_running(store: Store) -> None:
     of, _ = await running_job(store, Overlap.QUEUE)
     await trigger(store, triggered(of, NOW + 1), now=NOW + 1)
     (claimed,) = await store.owned_claims("inc-a")
@@ -156,7 +156,7 @@ async def test_skip_ends_the_trigger_at_once(store: Store) -> None:
     assert list((await claim(store, NOW + 10)).claims) == []
 
 
-async def test_queue_lets_the_trigger_wait_for_what_is_live(store: Store) -> None:
+async def test_queue_lets_the_trigger_wait_for_live_executions(store: Store) -> None:
     of, _ = await running_job(store, Overlap.QUEUE)
     done, _ = await add_by_hand(store, triggered(of, NOW + 1), now=NOW + 1)
     assert (done.state, done.queued) == (State.PENDING, True)
@@ -176,7 +176,7 @@ async def test_a_full_queue_skips_the_trigger(store: Store) -> None:
     assert (done.state, done.reason) == (State.SKIPPED, Reason.QUEUE_FULL)
 
 
-async def test_replace_cancels_whatever_is_live_and_tells_its_owner(store: Store) -> None:
+async def test_replace_cancels_live_executions_and_returns_their_owner(store: Store) -> None:
     of, first = await running_job(store, Overlap.REPLACE)
     done, replaced = await add_by_hand(store, triggered(of, NOW + 1), now=NOW + 7)
     assert (done.state, done.queued) == (State.PENDING, False)
@@ -191,7 +191,7 @@ async def test_replace_cancels_whatever_is_live_and_tells_its_owner(store: Store
     assert (await claim_one(store, NOW + 7)).execution.id == done.id
 
 
-async def test_replace_cancels_what_waits_too(store: Store) -> None:
+async def test_replace_cancels_waiting_executions_too(store: Store) -> None:
     of, first = await running_job(store, Overlap.REPLACE)
     (claimed,) = await store.owned_claims("inc-a")
     await record(store, fail(claimed, NOW + 1), now=NOW + 1)

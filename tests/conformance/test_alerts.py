@@ -1,4 +1,4 @@
-"""Signals, incidents and the outbox as the port says, on each store that has them.
+"""Signals, incidents and the outbox, on each store.
 
 What follows from which signal is tested in ``tests/unit/test_alert_*.py``.
 """
@@ -22,7 +22,7 @@ from tocsin.store.port.maintenance import PendingWork
 HOSTILE = "long " * 2_000 + "\0 \ud83d \U0001f600 ' \" \\ %s :name {}"
 
 
-async def test_a_life_of_an_incident(desk: AlertDesk) -> None:
+async def test_an_incident_is_opened_closed_and_purged(desk: AlertDesk) -> None:
     for name in ("a", "b"):
         await desk.monitor(name, schedule=every(HOUR), grace=0)
     await desk.succeed("a", "b")
@@ -46,7 +46,7 @@ async def test_a_life_of_an_incident(desk: AlertDesk) -> None:
     assert (await desk.incidents(), await desk.store.next_message_due()) == ([], None)
 
 
-async def test_signals_of_one_subject_are_heard_in_the_order_in_which_they_came(
+async def test_signals_of_one_subject_are_processed_in_order(
     desk: AlertDesk,
 ) -> None:
     """Whatever their instants are: programs and nodes have clocks of their own."""
@@ -66,7 +66,7 @@ async def test_signals_of_one_subject_are_heard_in_the_order_in_which_they_came(
     assert await desk.down() == {}
 
 
-async def test_nobody_waits_for_what_was_closed_by_hand(desk: AlertDesk) -> None:
+async def test_a_manually_closed_incident_waits_for_no_recovery(desk: AlertDesk) -> None:
     await desk.fail("import")
     await desk.by_hand(lambda state: close_manually(state, desk.clock.now()))
     waiting = "SELECT subject_id FROM incident_subjects WHERE recovered_at IS NULL"
@@ -81,7 +81,7 @@ async def test_any_text_reaches_the_channels(desk: AlertDesk) -> None:
     assert desk.news() == ["ops opened import"]
 
 
-async def test_settings_that_cannot_be_read_hold_up_nobody(desk: AlertDesk) -> None:
+async def test_unreadable_settings_block_no_other_alert(desk: AlertDesk) -> None:
     await desk.quiet("bad")
     await desk.rule("bad")
     await sql(desk.store, "UPDATE documents SET data = '{}' WHERE name = 'bad'")
@@ -91,7 +91,7 @@ async def test_settings_that_cannot_be_read_hold_up_nobody(desk: AlertDesk) -> N
     assert sorted(desk.news()) == ["ops opened bad", "ops opened good"]
 
 
-async def test_rows_that_cannot_be_read_hold_up_nobody(desk: AlertDesk) -> None:
+async def test_unreadable_rows_block_no_other_alert(desk: AlertDesk) -> None:
     await desk.fail("a", "b", "c")
     await desk.wait(MINUTE)
     desk.news()
@@ -111,7 +111,7 @@ async def test_rows_that_cannot_be_read_hold_up_nobody(desk: AlertDesk) -> None:
     assert "d" in str(await desk.down())
 
 
-async def test_documents_are_changed_by_who_has_seen_them(desk: AlertDesk) -> None:
+async def test_a_document_write_requires_the_current_version(desk: AlertDesk) -> None:
     store = desk.store
     (ops,) = await store.list_documents("default", DocumentKind.CHANNEL)
     assert not await store.put_document(ops, if_version=None)
@@ -122,7 +122,7 @@ async def test_documents_are_changed_by_who_has_seen_them(desk: AlertDesk) -> No
     assert not await store.delete_document(DocumentKind.CHANNEL, "default", "ops")
 
 
-async def test_what_is_due_is_taken_once(desk: AlertDesk) -> None:
+async def test_a_due_message_is_claimed_once(desk: AlertDesk) -> None:
     desk.outbox_sleeps = True
     await desk.fail("a", "b", "c")
     now = desk.clock.now()
@@ -136,7 +136,9 @@ async def test_what_is_due_is_taken_once(desk: AlertDesk) -> None:
     assert sorted(desk.news()) == ["ops opened a", "ops opened b", "ops opened c"]
 
 
-async def test_a_channel_that_was_expired_is_told_when_it_is_saved_again(desk: AlertDesk) -> None:
+async def test_a_channel_that_was_expired_is_notified_when_it_is_saved_again(
+    desk: AlertDesk,
+) -> None:
     desk.channels.broken["ops"] = NotificationError("revoked", permanent=True)
     await desk.fail("lasts", "passes")
     await desk.succeed("passes")
@@ -163,7 +165,7 @@ async def test_an_overrun_counts_only_of_an_execution_that_is_live(desk: AlertDe
     assert desk.news() == ["ops opened hangs"]
 
 
-async def test_one_look_shows_all_that_is_due(desk: AlertDesk) -> None:
+async def test_one_poll_returns_all_due_work(desk: AlertDesk) -> None:
     store, desk.outbox_sleeps = desk.store, True
     empty = await store.pending_work(NOW, key="some")
     assert empty == PendingWork(documents=empty.documents)

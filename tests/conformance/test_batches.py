@@ -1,4 +1,4 @@
-"""What is written all at once is written as if it were written row by row."""
+"""A batch write has the same effect as writing row by row."""
 
 from collections.abc import Iterator
 from dataclasses import replace
@@ -98,7 +98,7 @@ def test_executions_that_exist_are_named_and_left_alone(batches: Batches) -> Non
     assert batches.insert(kinds()) == {one.id for one in kinds()}
 
 
-def test_an_execution_that_comes_twice_in_a_batch_is_none_that_is_new(batches: Batches) -> None:
+def test_a_duplicate_within_a_batch_is_reported_as_existing(batches: Batches) -> None:
     batch = [claimed(1), claimed(2), claimed(1)]
     assert batches.insert(batch) == {claimed(1).id}
 
@@ -112,7 +112,7 @@ def test_many_executions_are_added_and_read_as_they_were_written(batches: Batche
     assert batches.stored() == {one.id: one for one in rows}
 
 
-def test_one_among_many_that_exists_is_left_alone_and_all_others_are_added(
+def test_a_large_batch_skips_an_existing_execution_and_adds_the_rest(
     batches: Batches,
 ) -> None:
     old = replace(claimed(OPTIMISTIC_INSERT_ROWS), job_name="old")
@@ -123,13 +123,13 @@ def test_one_among_many_that_exists_is_left_alone_and_all_others_are_added(
     assert batches.insert([*rows, claimed(MANY.stop)]) == {one.id for one in rows}
 
 
-def test_one_among_many_that_comes_twice_is_none_that_is_new(batches: Batches) -> None:
+def test_a_duplicate_within_a_large_batch_is_reported_as_existing(batches: Batches) -> None:
     rows = [claimed(number) for number in MANY]
     assert batches.insert([*rows, rows[7]]) == {rows[7].id}
     assert batches.stored().keys() == {one.id for one in rows}
 
 
-def test_nothing_is_added(batches: Batches) -> None:
+def test_an_empty_batch_writes_nothing(batches: Batches) -> None:
     assert batches.insert([]) == set()
     assert batches.store([]) == []
 
@@ -154,7 +154,7 @@ def test_each_kind_of_result_is_read_as_it_was_written(batches: Batches) -> None
     assert batches.stored() == {result.after.id: result.after for result in results()}
 
 
-def test_results_among_which_some_are_not_good_are_told_apart(batches: Batches) -> None:
+def test_rejected_results_in_a_batch_are_identified(batches: Batches) -> None:
     batches.insert([claimed(number) for number in range(1, 9)])
     good = results()
 
@@ -185,7 +185,7 @@ def test_results_among_which_some_are_not_good_are_told_apart(batches: Batches) 
     assert batches.stored() == after | untouched | {odd.id: odd}
 
 
-def test_successes_of_which_some_are_not_good_are_told_apart(batches: Batches) -> None:
+def test_rejected_successes_in_a_batch_are_identified(batches: Batches) -> None:
     batches.insert([claimed(number) for number in range(1, 5)])
     won = [
         close_execution(claimed(number), State.SUCCEEDED, None, now, attempts=(attempt(),))
@@ -236,6 +236,6 @@ def new_id(number: int) -> str:
     return f"00000000-0000-7000-8000-{number:012x}"
 
 
-def test_a_statement_without_rows_is_no_batch() -> None:
+def test_a_batch_statement_requires_a_values_clause() -> None:
     with pytest.raises(ValueError, match="VALUES"):
         BatchStatement("DELETE FROM timers")

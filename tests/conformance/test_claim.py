@@ -94,7 +94,7 @@ async def test_a_due_fire_is_claimed(store: Store) -> None:
     assert (list(claimed.closed), list(claimed.completed), claimed.more) == ([], [], False)
 
 
-async def test_the_timer_moves_on(store: Store) -> None:
+async def test_a_claim_advances_the_timer(store: Store) -> None:
     of = job(schedule=every(HOUR))
     await add(store, of)
     await join(store)
@@ -210,7 +210,7 @@ async def test_only_active_jobs_fire(store: Store, status: JobStatus) -> None:
     assert await executions(store) == []
 
 
-async def test_a_claim_carries_the_definition_of_the_moment(store: Store) -> None:
+async def test_a_claim_carries_the_current_definition(store: Store) -> None:
     old = job(schedule=every(HOUR))
     await add(store, old)
     await join(store)
@@ -245,7 +245,7 @@ async def test_a_completed_job_has_the_version_and_the_time_of_its_last_change(
     assert (await store.get_jobs([once.id]))[once.id].status is JobStatus.COMPLETED
 
 
-async def test_whoever_read_a_job_before_it_was_completed_cannot_overwrite_that(
+async def test_a_stale_write_cannot_overwrite_the_completion_of_a_job(
     store: Store,
 ) -> None:
     once = job(schedule=at(NOW))
@@ -267,7 +267,7 @@ async def test_whoever_read_a_job_before_it_was_completed_cannot_overwrite_that(
 
 
 @pytest.mark.parametrize("status", [JobStatus.ACTIVE, JobStatus.PAUSED, JobStatus.DELETED])
-async def test_a_completed_job_is_counted_as_what_it_becomes(
+async def test_an_edited_completed_job_is_counted_under_its_new_status(
     store: Store, status: JobStatus
 ) -> None:
     once = job(schedule=at(NOW))
@@ -304,7 +304,7 @@ async def test_a_fire_that_is_only_skipped_completes_its_job_too(store: Store) -
     assert (skipped.state, skipped.reason) == (State.SKIPPED, Reason.MISFIRE)
 
 
-async def test_skipped_fires_are_stored_and_told(store: Store) -> None:
+async def test_skipped_fires_are_stored_and_returned(store: Store) -> None:
     of = job(schedule=every(SECOND), misfire=Misfire(policy=MisfirePolicy.SKIP, grace=2_000))
     await add(store, of)
     await join(store)
@@ -323,7 +323,7 @@ async def test_skipped_fires_are_stored_and_told(store: Store) -> None:
 # --- what the planner is asked ------------------------------------------------------------------
 
 
-async def test_the_planner_is_asked_with_what_there_is(store: Store) -> None:
+async def test_the_planner_receives_the_job_timer_and_claim_window(store: Store) -> None:
     ahead, exact = job("ahead", at(NOW)), job("exact", at(NOW), overlap=Overlap.SKIP)
     later = job("later", at(NOW + HOUR))
     await add(store, ahead, exact, later)
@@ -361,7 +361,9 @@ async def test_live_executions_are_not_counted_where_overlap_is_allowed(store: S
 
 
 @pytest.mark.parametrize("overlap", [Overlap.SKIP, Overlap.QUEUE, Overlap.REPLACE])
-async def test_live_executions_are_counted_otherwise(store: Store, overlap: Overlap) -> None:
+async def test_live_executions_are_counted_where_overlap_is_restricted(
+    store: Store, overlap: Overlap
+) -> None:
     of, other = (job(schedule=every(SECOND), overlap=overlap) for _ in range(2))
     await add(store, of)
     await join(store)
@@ -433,7 +435,7 @@ async def test_skip_skips_a_fire_while_another_is_live(store: Store) -> None:
     assert (await claim_one(store, NOW + 2_000)).execution.fire_time == NOW + 2_000
 
 
-async def test_a_retry_to_come_is_live(store: Store) -> None:
+async def test_a_pending_retry_is_live(store: Store) -> None:
     of = job(schedule=every(SECOND), overlap=Overlap.SKIP, retry=RetryPolicy(initial=HOUR))
     await add(store, of)
     await join(store)
@@ -442,7 +444,7 @@ async def test_a_retry_to_come_is_live(store: Store) -> None:
     assert [one.reason for one in claimed.closed] == [Reason.OVERLAP]
 
 
-async def test_replace_ends_the_old_one_and_says_whose_it_was(store: Store) -> None:
+async def test_replace_ends_the_old_execution_and_returns_its_owner(store: Store) -> None:
     of = job(schedule=every(SECOND), overlap=Overlap.REPLACE)
     await add(store, of)
     await join(store, "inc-a", "inc-b")
@@ -460,7 +462,7 @@ async def test_replace_ends_the_old_one_and_says_whose_it_was(store: Store) -> N
     assert list(await store.owned_claims("inc-b")) == []
 
 
-async def test_a_timer_that_an_edit_set_back_does_not_replace_what_it_calls_for(
+async def test_a_timer_that_an_edit_set_back_does_not_replace_its_own_execution(
     store: Store,
 ) -> None:
     of = job(schedule=every(SECOND), overlap=Overlap.REPLACE)
@@ -474,7 +476,7 @@ async def test_a_timer_that_an_edit_set_back_does_not_replace_what_it_calls_for(
     assert (await stored(store, live)).state is State.CLAIMED
 
 
-async def test_replace_ends_what_waits_for_a_retry(store: Store) -> None:
+async def test_replace_ends_a_pending_retry(store: Store) -> None:
     of = job(
         schedule=every(MINUTE), overlap=Overlap.REPLACE, retry=RetryPolicy(initial=HOUR, jitter=0)
     )
@@ -634,7 +636,7 @@ async def test_a_fire_planned_late_goes_before_what_queued_up_since(
     assert (await claim_one(store, now)).execution.id == by_hand.id
 
 
-async def test_the_head_of_a_queue_is_what_exists_not_what_a_plan_would_add(store: Store) -> None:
+async def test_a_replanned_fire_that_has_ended_does_not_block_the_queue(store: Store) -> None:
     """A timer that an edit set back calls for what has ended: that holds up no queue."""
     of = job(schedule=every(MINUTE, ends_at=NOW + MINUTE), overlap=Overlap.QUEUE)
     await add(store, of)
@@ -664,7 +666,7 @@ async def test_a_queue_ends_where_overlap_is_allowed_from_now_on(store: Store) -
     assert ids(await store.owned_claims("inc-a")) >= {running.execution.id}
 
 
-async def test_a_full_queue_skips_what_comes_after(store: Store) -> None:
+async def test_a_full_queue_skips_later_fires(store: Store) -> None:
     of = job(schedule=every(SECOND), overlap=Overlap.QUEUE)
     await add(store, of)
     await join(store)
@@ -723,7 +725,7 @@ async def test_a_retry_goes_out_with_the_present_definition(store: Store) -> Non
     assert again.execution.job_version == of.version
 
 
-async def test_what_waits_for_a_deleted_job_ends(store: Store) -> None:
+async def test_waiting_executions_of_a_deleted_job_end(store: Store) -> None:
     of = job(schedule=every(HOUR))
     await add(store, of)
     await join(store)
@@ -742,7 +744,7 @@ async def test_what_waits_for_a_deleted_job_ends(store: Store) -> None:
     assert await stored(store, first) == gone
 
 
-async def test_what_waits_for_a_paused_job_ends(store: Store) -> None:
+async def test_waiting_executions_of_a_paused_job_end(store: Store) -> None:
     """It was given back by a node that had not heard of the pause."""
     of = job(schedule=every(HOUR))
     await add(store, of)
@@ -778,7 +780,7 @@ async def test_pending_executions_are_claimed_once_by_any_number_of_nodes(store:
     assert len(claims) == len(ids(claims)) == 50
 
 
-async def test_what_is_claimed_cannot_be_claimed_again(store: Store) -> None:
+async def test_a_claimed_execution_cannot_be_claimed_again(store: Store) -> None:
     of = job(schedule=every(HOUR, anchor=NOW + HOUR))
     await add(store, of)
     await join(store)

@@ -73,7 +73,7 @@ async def test_no_more_fires_than_the_limit_are_claimed(
     assert sizes == [2, 2, 1, 0]
 
 
-async def test_the_two_limits_do_not_count_for_each_other(store: Store) -> None:
+async def test_the_ahead_and_exact_limits_are_independent(store: Store) -> None:
     await add(store, *(job(schedule=at(NOW)) for _ in range(3)))
     await add(store, *(job(schedule=at(NOW), **EXACT) for _ in range(3)))
     await join(store)
@@ -102,7 +102,7 @@ async def test_a_limit_counts_over_fires_and_pending_executions(store: Store) ->
     assert sizes == [3, 1, 0]
 
 
-async def test_the_oldest_due_have_the_limit_whether_fire_or_retry(store: Store) -> None:
+async def test_the_oldest_fires_and_retries_fill_the_limit(store: Store) -> None:
     of = resting()
     await add(store, of, job("fire-1", at(NOW + 1)), job("fire-3", at(NOW + 3)))
     await join(store)
@@ -135,7 +135,7 @@ async def test_the_oldest_retries_go_first_after_the_newest_however_many_are_due
     assert [one.execution.id for one in claimed.claims] == [in_order[-1], *in_order[:2]]
 
 
-async def test_what_a_plan_cannot_claim_for_lack_of_room_is_claimed_next(store: Store) -> None:
+async def test_fires_beyond_the_capacity_are_claimed_next(store: Store) -> None:
     await add(store, job(schedule=every(SECOND)))
     await join(store, "inc-a", "inc-b")
     first = await claim(store, NOW, ahead=3_000, limit=2)
@@ -147,7 +147,7 @@ async def test_what_a_plan_cannot_claim_for_lack_of_room_is_claimed_next(store: 
     assert [one.execution.fire_time - NOW for one in second.claims] == [2_000, 3_000]
 
 
-async def test_the_room_of_a_plan_is_what_is_left(store: Store) -> None:
+async def test_a_plan_gets_the_remaining_capacity(store: Store) -> None:
     await add(store, *(job(f"job-{n}", at(NOW + n)) for n in range(3)))
     await join(store)
     spy = Spy()
@@ -181,7 +181,7 @@ async def test_fires_that_take_no_room_are_bounded_too(store: Store) -> None:
 # --- more ---------------------------------------------------------------------------------------
 
 
-async def test_there_is_no_more_where_everything_was_taken(store: Store) -> None:
+async def test_the_more_flag_is_unset_when_everything_was_claimed(store: Store) -> None:
     await add(store, job(schedule=every(HOUR)), job(schedule=every(HOUR), **EXACT))
     await join(store)
     assert not (await claim(store)).more
@@ -189,7 +189,7 @@ async def test_there_is_no_more_where_everything_was_taken(store: Store) -> None
 
 
 @pytest.mark.parametrize("fields", [{}, EXACT])
-async def test_there_is_more_where_the_limit_left_a_fire(
+async def test_the_more_flag_is_set_where_the_limit_left_a_fire(
     store: Store, fields: dict[str, Any]
 ) -> None:
     await add(store, *(job(schedule=at(NOW), **fields) for _ in range(2)))
@@ -197,7 +197,7 @@ async def test_there_is_more_where_the_limit_left_a_fire(
     assert (await claim(store, limit=1, exact_limit=1)).more
 
 
-async def test_there_is_more_where_the_limit_left_a_pending_execution(store: Store) -> None:
+async def test_the_more_flag_is_set_where_the_limit_left_a_pending_execution(store: Store) -> None:
     of = resting()
     await add(store, of)
     await join(store)
@@ -206,7 +206,7 @@ async def test_there_is_more_where_the_limit_left_a_pending_execution(store: Sto
     assert (await claim(store, limit=1)).more
 
 
-async def test_claims_that_go_on_while_there_is_more_take_everything(store: Store) -> None:
+async def test_claiming_until_the_more_flag_is_unset_takes_everything(store: Store) -> None:
     of = resting()
     await add(store, of, *(job(schedule=every(SECOND)) for _ in range(4)))
     await add(store, *(job(schedule=at(NOW), **EXACT) for _ in range(3)))
@@ -217,14 +217,16 @@ async def test_claims_that_go_on_while_there_is_more_take_everything(store: Stor
     assert len(claims) == len(ids(claims)) == 4 * 3 + 3 + 5
 
 
-async def test_fires_that_are_not_due_yet_are_not_more(store: Store) -> None:
+async def test_fires_that_are_not_due_yet_do_not_set_the_more_flag(store: Store) -> None:
     await add(store, job(schedule=at(NOW)), job(schedule=at(NOW + 1), **EXACT))
     await join(store)
     assert not (await claim(store, NOW, ahead=1_000)).more
 
 
 @pytest.mark.parametrize("fields", [{}, EXACT])
-async def test_what_was_not_asked_for_is_not_more(store: Store, fields: dict[str, Any]) -> None:
+async def test_an_unrequested_kind_does_not_set_the_more_flag(
+    store: Store, fields: dict[str, Any]
+) -> None:
     """A node without room for a kind must not come back at once for more of it, in vain."""
     of = resting(**fields)
     await add(store, of, job(schedule=at(NOW), **fields))
@@ -234,7 +236,7 @@ async def test_what_was_not_asked_for_is_not_more(store: Store, fields: dict[str
     assert (list(claimed.claims), claimed.more) == ([], False)
 
 
-async def test_what_waits_in_a_queue_is_not_more(store: Store) -> None:
+async def test_queued_executions_do_not_set_the_more_flag(store: Store) -> None:
     of = job(schedule=every(SECOND), overlap=Overlap.QUEUE)
     await add(store, of)
     await join(store)
@@ -242,7 +244,7 @@ async def test_what_waits_in_a_queue_is_not_more(store: Store) -> None:
     assert not (await claim(store, NOW + SECOND, exact_limit=1)).more
 
 
-async def test_there_is_more_where_a_plan_could_not_look_at_everything(store: Store) -> None:
+async def test_the_more_flag_is_set_where_a_plan_could_not_look_at_everything(store: Store) -> None:
     of = job(schedule=every(SECOND), misfire=Misfire(policy=MisfirePolicy.SKIP))
     await add(store, of)
     await join(store)
@@ -308,9 +310,7 @@ async def test_a_busy_lane_does_not_use_up_the_limit(store: Store) -> None:
 
 
 @pytest.mark.parametrize("fields", [{}, EXACT])
-async def test_what_is_due_of_a_busy_job_is_left_alone(
-    store: Store, fields: dict[str, Any]
-) -> None:
+async def test_due_work_of_a_busy_job_is_left_alone(store: Store, fields: dict[str, Any]) -> None:
     waits, goes = job("waits", at(NOW), **fields), job("goes", at(NOW), **fields)
     asked = resting("asked", **fields)
     await add(store, waits, goes, asked)
@@ -342,7 +342,7 @@ async def test_a_queued_execution_of_a_busy_job_is_left_alone(store: Store) -> N
 
 
 @pytest.mark.parametrize("fields", [{}, EXACT])
-async def test_a_backlog_leaves_a_part_of_each_claim_to_what_came_due_last(
+async def test_a_backlog_leaves_a_part_of_each_claim_to_the_newest_fires(
     store: Store, fields: dict[str, Any]
 ) -> None:
     """One in four; the rest goes to what has waited longest."""
@@ -361,7 +361,7 @@ async def test_a_backlog_leaves_a_part_of_each_claim_to_what_came_due_last(
     assert set(names[1]) == {one.name for one in expected}
 
 
-async def test_an_execution_that_was_just_asked_for_does_not_wait_behind_a_backlog(
+async def test_an_execution_that_was_just_triggered_does_not_wait_behind_a_backlog(
     store: Store,
 ) -> None:
     asked = resting("asked")
@@ -394,7 +394,7 @@ async def test_many_lanes_can_be_busy(store: Store) -> None:
 # --- wake_at ------------------------------------------------------------------------------------
 
 
-async def test_with_nothing_to_come_there_is_no_need_to_wake(store: Store) -> None:
+async def test_there_is_no_wake_time_without_future_work(store: Store) -> None:
     await join(store)
     assert (await claim(store)).wake_at is None
     await add(store, job(schedule=at(NOW)))
@@ -466,7 +466,7 @@ async def test_a_node_wakes_for_an_exact_retry(store: Store) -> None:
     assert (await claim(store)).wake_at == NOW + 700
 
 
-async def test_a_node_does_not_wake_for_what_waits_in_a_queue(store: Store) -> None:
+async def test_a_node_does_not_wake_for_queued_executions(store: Store) -> None:
     of = resting(overlap=Overlap.QUEUE)
     await add(store, of)
     await join(store)
@@ -517,7 +517,7 @@ async def test_a_node_wakes_for_what_the_limit_left_for_later(store: Store) -> N
     assert claimed.wake_at == NOW + 400
 
 
-async def test_what_others_claimed_does_not_wake_a_node(store: Store) -> None:
+async def test_work_claimed_by_others_does_not_wake_a_node(store: Store) -> None:
     await add(store, job(schedule=at(NOW + 500)))
     await join(store, "inc-a", "inc-b")
     claimed = await claim_one(store, NOW, ahead=1_000, incarnation="inc-b")

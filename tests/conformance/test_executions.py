@@ -278,7 +278,7 @@ async def test_filters_are_combined(store: Store) -> None:
 
 @pytest.mark.parametrize("ascending", [False, True])
 @pytest.mark.parametrize("size", [1, 2, 3, 5])
-async def test_pages_put_together_are_the_list(store: Store, ascending: bool, size: int) -> None:
+async def test_the_pages_add_up_to_the_whole_list(store: Store, ascending: bool, size: int) -> None:
     await some_history(store)
     whole = await executions(store, ascending=ascending)
     assert await executions(store, page=size, ascending=ascending) == whole
@@ -307,7 +307,7 @@ async def test_pages_keep_the_filter_and_the_range(store: Store) -> None:
     assert minutes(found) == [4, 1, 0]
 
 
-async def test_a_page_goes_on_where_it_ended_whatever_came_meanwhile(store: Store) -> None:
+async def test_paging_is_stable_under_inserts(store: Store) -> None:
     of = await some_history(store)
     first = await store.list_executions(ExecutionQuery(limit=2))
     await trigger(store, triggered(of, NOW + HOUR), now=NOW + HOUR)
@@ -346,7 +346,7 @@ async def test_a_pending_execution_is_cancelled(store: Store) -> None:
     assert list((await claim(store, NOW + HOUR)).claims) == []
 
 
-async def test_a_claimed_execution_is_cancelled_and_its_owner_is_told(store: Store) -> None:
+async def test_a_claimed_execution_is_cancelled_and_its_owner_is_returned(store: Store) -> None:
     await add(store, job())
     await join(store)
     claimed = await claim_one(store)
@@ -359,7 +359,7 @@ async def test_a_claimed_execution_is_cancelled_and_its_owner_is_told(store: Sto
 
 
 @pytest.mark.parametrize("make", [succeed, fail])
-async def test_what_has_ended_stays_as_it_is(store: Store, make: Any) -> None:
+async def test_cancelling_an_ended_execution_changes_nothing(store: Store, make: Any) -> None:
     of = job(retry=RetryPolicy(max_attempts=1))
     await add(store, of)
     await join(store)
@@ -372,7 +372,7 @@ async def test_what_has_ended_stays_as_it_is(store: Store, make: Any) -> None:
     assert await stored(store, claimed) == before
 
 
-async def test_cancelling_twice_ends_it_once(store: Store) -> None:
+async def test_cancelling_twice_ends_an_execution_once(store: Store) -> None:
     of = job()
     await add(store, of)
     await trigger(store, triggered(of))
@@ -383,7 +383,7 @@ async def test_cancelling_twice_ends_it_once(store: Store) -> None:
     assert (await stored(store, triggered(of))).reason is Reason.REQUESTED
 
 
-async def test_what_does_not_exist_cannot_be_cancelled(store: Store) -> None:
+async def test_an_unknown_execution_cannot_be_cancelled(store: Store) -> None:
     for target in ({"execution_id": execution(job()).id}, {"job_id": job().id}):
         done = await store.cancel_executions(reason=Reason.REQUESTED, now=NOW, **target)
         assert list(done) == []
@@ -420,7 +420,7 @@ async def test_cancelling_leaves_the_timer_alone(store: Store) -> None:
 
 
 @pytest.mark.parametrize("few", [0, 30])
-async def test_executions_by_the_tags_of_their_jobs(
+async def test_executions_are_found_by_the_tags_of_their_jobs(
     store: Store, monkeypatch: pytest.MonkeyPatch, few: int
 ) -> None:
     """Whether the jobs are few enough to be looked up or not."""

@@ -44,13 +44,13 @@ async def test_sets_are_stored_with_all_that_belongs_to_them(store: Store) -> No
     assert usage.bytes > 0
 
 
-async def test_nothing_is_asked_for(store: Store) -> None:
+async def test_empty_sets_store_nothing(store: Store) -> None:
     assert await create(store) == []
     assert await create(store, a_set(), a_set()) == [None, None]
     assert await names(store) == []
 
 
-async def test_what_is_refused_concerns_no_other(store: Store) -> None:
+async def test_a_rejected_set_does_not_affect_the_others(store: Store) -> None:
     await add(store, job("taken"))
     before = (await store.storage_usage()).bytes
     done = await create(
@@ -70,7 +70,7 @@ async def test_what_is_refused_concerns_no_other(store: Store) -> None:
     assert before < usage.bytes < 4 * before
 
 
-async def test_of_two_that_want_one_name_the_first_gets_it(store: Store) -> None:
+async def test_the_first_of_two_sets_with_the_same_name_gets_it(store: Store) -> None:
     first, second = job("report"), job("report", id=job().id)
     done = await create(store, a_set(first), a_set(second), a_set(job("other")))
     assert done[0] is None
@@ -92,7 +92,7 @@ async def test_a_refused_set_takes_no_name_from_a_later_one(store: Store) -> Non
     assert await names(store) == ["free", "taken"]
 
 
-async def test_who_exceeds_a_limit_is_refused_alone(store: Store) -> None:
+async def test_a_set_that_exceeds_a_limit_is_refused_alone(store: Store) -> None:
     await add(store, job("old"))
     limits = replace(NO_LIMITS, max_jobs=3)
     done = await create(
@@ -130,7 +130,7 @@ async def test_bytes_are_limited_too(store: Store) -> None:
     assert (await store.storage_usage()).bytes == 3 * size
 
 
-async def test_a_taken_name_is_told_before_a_limit(store: Store) -> None:
+async def test_a_taken_name_is_reported_before_a_limit(store: Store) -> None:
     await add(store, job("taken"))
     full = replace(NO_LIMITS, max_jobs=1)
     done = await create(store, a_set(job("taken", id=job().id)), a_set(job("b")), limits=full)

@@ -1,4 +1,4 @@
-"""What pages ask of the past: who was told, who paused a job, what was run again."""
+"""Queries for the history of notifications and pauses."""
 
 from collections.abc import Sequence
 
@@ -11,7 +11,7 @@ from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.sql.ids import min_id_at_time
 
 
-async def test_what_was_told_of_an_incident_and_by_whom_it_is_found(store: Store) -> None:
+async def test_deliveries_are_listed_by_incident_and_by_channel(store: Store) -> None:
     desk = await AlertDesk(store).open()
     for name in ("import_1", "report"):
         await desk.monitor(name, schedule=every(HOUR), grace=0)

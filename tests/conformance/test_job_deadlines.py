@@ -153,7 +153,7 @@ async def test_catching_up_over_several_claims_raises_no_alert(desk):
     assert await desk.incidents() == []
 
 
-async def test_a_changed_rule_applies_to_what_is_already_down(desk):
+async def test_a_changed_rule_applies_to_a_job_that_is_already_down(desk):
     await desk.rule(troubles=(Trouble.LATE,))
     await desk.job("failed", schedule=every(DAY), retry=RetryPolicy(max_attempts=1))
     await run(desk, 1, build.fail)

@@ -111,7 +111,7 @@ async def test_tags_follow_a_change(store: Store) -> None:
 @pytest.mark.parametrize(
     "text", ["nightly", "NIGHTLY", "ends th", "hooks.example", "x-path", "ght"]
 )
-async def test_text_is_looked_for_in_name_description_and_url(store: Store, text: str) -> None:
+async def test_text_is_searched_in_name_description_and_url(store: Store, text: str) -> None:
     await add(
         store,
         job(
@@ -124,14 +124,14 @@ async def test_text_is_looked_for_in_name_description_and_url(store: Store, text
     assert names(await jobs(store, text=text)) == ["nightly-report"]
 
 
-async def test_text_is_looked_for_in_what_a_log_target_says(store: Store) -> None:
+async def test_text_is_searched_in_a_log_target(store: Store) -> None:
     await add(store, log_job("tick"), job("other"))
     assert names(await jobs(store, text="TICK")) == ["tick"]
     await add(store, log_job("reminder"))
     assert names(await jobs(store, text="tick")) == ["reminder", "tick"]
 
 
-async def test_text_is_not_looked_for_elsewhere(store: Store) -> None:
+async def test_text_is_not_searched_in_other_fields(store: Store) -> None:
     await add(
         store,
         job(
@@ -163,13 +163,13 @@ async def test_text_of_any_alphabet_is_found_whatever_the_case(store: Store) -> 
     assert names(await jobs(store, text="αθηνα")) == ["greek"]
 
 
-async def test_text_does_not_reach_from_one_field_into_the_next(store: Store) -> None:
+async def test_a_search_does_not_match_across_fields(store: Store) -> None:
     await add(store, job("abc", description="def"))
     assert names(await jobs(store, text="abcdef")) == []
     assert names(await jobs(store, text="abc def")) == []
 
 
-async def test_text_follows_a_change(store: Store) -> None:
+async def test_search_follows_a_change(store: Store) -> None:
     old = job("report", description="before")
     await add(store, old)
     await change(store, old, description="after")
@@ -248,7 +248,7 @@ async def test_a_job_shows_since_when_and_how_often_it_fails(store: Store) -> No
     assert await shown() == (None, 0)
 
 
-async def test_a_retry_to_come_is_not_a_result(store: Store) -> None:
+async def test_a_pending_retry_is_not_a_result(store: Store) -> None:
     await add(store, job("report", at(NOW)))
     await join(store)
     await record(store, fail(await claim_one(store), NOW))
@@ -411,7 +411,7 @@ async def test_names_are_sorted_by_their_characters(store: Store) -> None:
 @pytest.mark.parametrize("descending", [False, True])
 @pytest.mark.parametrize("sort", JobSort)
 @pytest.mark.parametrize("size", [1, 2, 3, 7])
-async def test_pages_put_together_are_the_list(
+async def test_the_pages_add_up_to_the_whole_list(
     store: Store, sort: JobSort, descending: bool, size: int
 ) -> None:
     await add(store, *shuffled())
@@ -445,7 +445,7 @@ async def test_pages_keep_the_filter(store: Store) -> None:
     assert names(await jobs(store, page=1, tags=("x",))) == ["a", "c", "e"]
 
 
-async def test_a_page_goes_on_where_it_ended_whatever_came_and_went_before(store: Store) -> None:
+async def test_paging_is_stable_under_inserts_and_deletes(store: Store) -> None:
     b, d, f = job("b"), job("d"), job("f")
     await add(store, b, d, f)
     first = await store.list_jobs(JobQuery(limit=2))

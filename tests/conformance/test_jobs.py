@@ -75,7 +75,7 @@ async def test_the_next_fire_is_the_fire_time_not_the_instant_at_which_it_leaves
     assert (await view(store, spread)).next_fire_at == NOW
 
 
-async def test_what_does_not_exist_is_none(store: Store) -> None:
+async def test_an_unknown_job_is_none(store: Store) -> None:
     await add(store, job("report"))
     assert await store.get_job("default", "repor", now=NOW) is None
     assert await store.get_job("default", job("other").id, now=NOW) is None
@@ -157,7 +157,7 @@ async def test_thousands_of_jobs_are_created_and_read_at_once(store: Store) -> N
     assert (await store.storage_usage()).jobs == 3_000
 
 
-async def test_no_jobs_at_all_are_no_error(store: Store) -> None:
+async def test_an_empty_list_of_jobs_is_accepted(store: Store) -> None:
     assert await store.create_jobs([], limits=NO_LIMITS) is None
 
 
@@ -187,7 +187,7 @@ async def test_a_name_that_is_repeated_within_a_batch_is_taken(store: Store) -> 
     assert (await store.storage_usage()).jobs == 0
 
 
-async def test_every_taken_name_of_a_batch_is_told(store: Store) -> None:
+async def test_every_taken_name_of_a_batch_is_reported(store: Store) -> None:
     await add(store, job("a"), job("c"))
     batch = [job(name, id=job().id) for name in ("a", "b", "c", "b")]
     with pytest.raises(InvalidInput) as refused:
@@ -238,7 +238,7 @@ async def test_a_name_can_be_freed_many_times(store: Store) -> None:
 # --- capacity -----------------------------------------------------------------------------------
 
 
-async def test_no_more_jobs_than_the_limit(store: Store) -> None:
+async def test_jobs_beyond_the_count_limit_are_rejected(store: Store) -> None:
     limits = replace(NO_LIMITS, max_jobs=2)
     await store.create_jobs([new_job(job())], limits=limits)
     with pytest.raises(CapacityExceeded) as refused:
@@ -248,7 +248,7 @@ async def test_no_more_jobs_than_the_limit(store: Store) -> None:
     await store.create_jobs([new_job(job())], limits=limits)
 
 
-async def test_no_more_bytes_than_the_limit(store: Store) -> None:
+async def test_jobs_beyond_the_byte_limit_are_rejected(store: Store) -> None:
     await add(store, job("a"))
     size = (await store.storage_usage()).bytes
     limits = StorageLimits(max_jobs=100, max_bytes=2 * size)
@@ -333,7 +333,7 @@ async def test_the_last_execution_is_the_newest_by_id(store: Store) -> None:
     assert last == await stored(store, last)
 
 
-async def test_what_was_claimed_ahead_is_not_the_last_execution_yet(store: Store) -> None:
+async def test_a_fire_claimed_ahead_is_not_the_last_execution_yet(store: Store) -> None:
     one = job(schedule=every(SECOND))
     await add(store, one)
     await join(store)
@@ -378,7 +378,7 @@ async def test_a_change_replaces_the_definition_and_the_timer(store: Store) -> N
     assert found == JobView(job=new, next_fire_at=NOW + MINUTE, last_execution=None)
 
 
-async def test_a_change_of_a_version_that_has_moved_on_does_nothing(store: Store) -> None:
+async def test_a_change_of_a_stale_version_does_nothing(store: Store) -> None:
     old = job("report", overlap=Overlap.QUEUE)
     await add(store, old)
     await trigger(store, triggered(old))
@@ -531,7 +531,7 @@ async def test_a_definition_can_shrink_although_the_limit_was_lowered_below_it(
 # --- what a change ends -------------------------------------------------------------------------
 
 
-async def test_a_change_can_end_what_waits_and_leaves_what_runs(store: Store) -> None:
+async def test_a_change_can_end_waiting_executions_and_leaves_running_ones(store: Store) -> None:
     one = job(schedule=every(HOUR), overlap=Overlap.QUEUE)
     other = job(schedule=at(NOW + HOUR))
     await add(store, one, other)
@@ -561,7 +561,7 @@ async def test_a_change_can_end_what_waits_and_leaves_what_runs(store: Store) ->
     assert (await stored(store, theirs)).state is State.PENDING
 
 
-async def test_a_change_can_end_what_waits_for_a_retry(store: Store) -> None:
+async def test_a_change_can_end_a_pending_retry(store: Store) -> None:
     one = job(schedule=at(NOW))
     await add(store, one)
     await join(store)
@@ -620,7 +620,7 @@ async def test_ended_executions_that_exist_already_are_left_as_they_are(store: S
 # --- what was planned last ----------------------------------------------------------------------
 
 
-async def test_nothing_was_planned_at_first(store: Store) -> None:
+async def test_a_new_job_has_no_last_planned_fire_time(store: Store) -> None:
     one = job()
     await add(store, one)
     assert await store.last_planned_fire(one.id) is None
@@ -635,14 +635,14 @@ async def test_the_last_planned_fire_time_is_the_latest_by_schedule(store: Store
     assert await store.last_planned_fire(other.id) == NOW + 1_500
 
 
-async def test_what_was_asked_for_by_hand_was_not_planned(store: Store) -> None:
+async def test_a_manual_run_does_not_count_as_planned(store: Store) -> None:
     one = job(schedule=every(HOUR))
     await add(store, one)
     await trigger(store, triggered(one, NOW + 5), now=NOW + 5)
     assert await store.last_planned_fire(one.id) is None
 
 
-async def test_the_end_of_a_skipped_range_was_planned(store: Store) -> None:
+async def test_the_end_of_a_skipped_range_counts_as_planned(store: Store) -> None:
     one = job(schedule=every(SECOND, ends_at=NOW + 20 * SECOND))
     await add(store, one)
     skipped = execution(

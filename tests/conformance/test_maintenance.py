@@ -186,7 +186,7 @@ async def test_old_tallies_are_deleted(store: Store) -> None:
     assert stats.totals.succeeded == 1
 
 
-async def test_keys_of_requests_are_kept_for_a_day(store: Store) -> None:
+async def test_idempotency_keys_are_kept_for_a_day(store: Store) -> None:
     await store.create_jobs([new_job(job())], limits=NO_LIMITS, request=request("k"))
 
     async def repeat(key: str) -> IdempotentRequest | None:
@@ -215,7 +215,7 @@ async def stats_counts(store: Store, since: Millis = NOW) -> tuple[int, int, int
     return counts((await store.stats(since=since, now=NOW + HOUR)).totals)
 
 
-async def test_an_empty_store_has_nothing_to_show(store: Store) -> None:
+async def test_an_empty_store_has_empty_statistics(store: Store) -> None:
     stats = await store.stats(since=NOW, now=NOW)
     assert not any(stats.jobs.values())
     assert (stats.pending, stats.claimed) == (0, 0)
@@ -261,7 +261,7 @@ async def test_live_executions_are_counted_through_their_lives(store: Store) -> 
     assert await live() == (0, 0)
 
 
-async def test_what_waits_in_a_queue_is_pending(store: Store) -> None:
+async def test_a_queued_execution_counts_as_pending(store: Store) -> None:
     of = job(schedule=every(SECOND), overlap=Overlap.QUEUE)
     await add(store, of)
     await join(store)
@@ -271,7 +271,7 @@ async def test_what_waits_in_a_queue_is_pending(store: Store) -> None:
     assert (stats.pending, stats.claimed) == (1, 1)
 
 
-async def test_whatever_ends_is_counted_however_it_ended(store: Store) -> None:
+async def test_every_final_state_is_counted(store: Store) -> None:
     await join(store)
     # recorded
     await add(
@@ -380,7 +380,7 @@ async def test_counts_begin_with_the_minute_that_was_asked_for(store: Store) -> 
     assert await stats_counts(store, since=NOW + 3 * MINUTE) == (0, 0, 0, 0)
 
 
-async def test_what_comes_out_can_be_changed_without_harm(store: Store) -> None:
+async def test_modifying_returned_statistics_does_not_affect_the_store(store: Store) -> None:
     await history(store, job(), NOW)
     stats = await store.stats(since=NOW, now=NOW)
     stats.totals.succeeded = 99
@@ -388,7 +388,7 @@ async def test_what_comes_out_can_be_changed_without_harm(store: Store) -> None:
     assert await stats_counts(store) == (1, 0, 0, 0)
 
 
-async def test_the_next_fires_are_told_with_their_due_instants(store: Store) -> None:
+async def test_the_next_fires_are_returned_with_their_due_instants(store: Store) -> None:
     spread = job("spread", every(HOUR, anchor=NOW + HOUR, jitter=MINUTE))
     first = timer(spread)
     assert first is not None
@@ -423,7 +423,7 @@ async def test_jobs_that_do_not_fire_are_not_among_the_next(store: Store) -> Non
 # --- the store as such --------------------------------------------------------------------------
 
 
-async def test_an_open_store_answers(store: Store) -> None:
+async def test_an_open_store_responds(store: Store) -> None:
     await store.ping()
 
 

@@ -1,4 +1,4 @@
-"""Monitors as the port says, on each store that has them."""
+"""Monitors and their reports, on each store."""
 
 import pytest
 
@@ -43,7 +43,7 @@ async def break_definition(store: Store, of: Monitor) -> None:
 # --- definitions
 
 
-async def test_a_monitor_is_found_by_all_that_it_is_known_by(store: Store) -> None:
+async def test_a_monitor_is_found_by_each_of_its_identifiers(store: Store) -> None:
     one = monitor("import", every(HOUR), scheduler_id="etl/import", tags=("a", "b"))
     await add(store, one, monitor("export"))
     found = await store.find_monitor("default", "import")
@@ -72,7 +72,7 @@ async def test_any_text_comes_back_as_it_was(store: Store) -> None:
     assert await store.load_report_body(one.id, stored.id) == b"\0\xff" * 9
 
 
-async def test_what_makes_a_monitor_known_belongs_to_one(store: Store) -> None:
+async def test_monitor_identifiers_are_unique(store: Store) -> None:
     await add(store, monitor("import", scheduler_id="one"), monitor("import", namespace="other"))
     for taken, field in (
         (monitor("import", id=monitor("x").id, ping_id=monitor("x").ping_id), "name"),
@@ -103,7 +103,7 @@ async def test_a_deleted_monitor_leaves_nothing(store: Store) -> None:
 # --- reports
 
 
-async def test_reports_are_heard_in_their_order(store: Store) -> None:
+async def test_reports_are_applied_in_their_order(store: Store) -> None:
     one, other = monitor("one"), monitor("other")
     await add(store, one, other)
     said = (
@@ -146,7 +146,7 @@ async def test_the_newest_reports_stay(store: Store) -> None:
     ]
 
 
-async def test_a_monitor_says_how_much_of_its_history_stays(store: Store) -> None:
+async def test_a_monitor_sets_its_own_history_limit(store: Store) -> None:
     few, usual = monitor("few", max_reports=10, retention=90 * DAY), monitor("usual")
     short, long = monitor("short", retention=DAY), monitor("long", retention=90 * DAY)
     some = (few, usual, short, long)
@@ -159,7 +159,7 @@ async def test_a_monitor_says_how_much_of_its_history_stays(store: Store) -> Non
     assert [len(await store.list_reports(one.id)) for one in some] == [10, 30, 1, 40]
 
 
-async def test_a_definition_that_cannot_be_read_holds_up_nobody(store: Store) -> None:
+async def test_an_unreadable_definition_blocks_no_other_monitor(store: Store) -> None:
     bad, good = monitor("bad", every(HOUR)), monitor("good", every(HOUR))
     await add(store, bad, good)
     await break_definition(store, bad)
@@ -184,7 +184,7 @@ async def test_a_definition_that_cannot_be_read_holds_up_nobody(store: Store) ->
 # --- silence
 
 
-async def test_each_is_looked_at_when_its_silence_changes_something(store: Store) -> None:
+async def test_monitors_are_checked_at_their_deadlines_in_batches(store: Store) -> None:
     assert await store.next_monitor_check() is None
     monitors = [monitor(f"m{at}", every(HOUR + at * SECOND), grace=0) for at in range(5)]
     await add(store, *monitors, monitor("free"))
@@ -227,7 +227,7 @@ async def test_a_time_without_a_node_is_an_outage(store: Store) -> None:
     assert await store.outages(NOW + HOUR + 1) == []
 
 
-async def test_what_a_clock_that_was_ahead_has_made_is_taken_back(store: Store) -> None:
+async def test_a_clock_rewind_undoes_premature_monitor_changes(store: Store) -> None:
     one = monitor("one", every(HOUR))
     await add(store, one)
     await say(store, ReportStatus.SUCCEEDED, one, NOW)
@@ -243,7 +243,7 @@ async def test_what_a_clock_that_was_ahead_has_made_is_taken_back(store: Store) 
     assert newest.health is Health.UNKNOWN
 
 
-async def test_a_list_has_what_was_asked_for(store: Store) -> None:
+async def test_a_monitor_list_applies_its_filters(store: Store) -> None:
     down, late, up = (
         monitor(name, every(HOUR), tags=(name[0],)) for name in ("down", "late", "up")
     )

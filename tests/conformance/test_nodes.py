@@ -55,7 +55,7 @@ async def test_a_registered_node_is_listed_as_it_is(store: Store) -> None:
     assert list(await store.nodes()) == [one]
 
 
-async def test_leases_go_by_the_clock_of_the_store_where_it_has_one(store: Store) -> None:
+async def test_leases_use_the_clock_of_the_store_where_it_has_one(store: Store) -> None:
     before = await store.time()
     await store.register(node("inc-a"))
     (joined,) = await store.nodes()
@@ -125,7 +125,7 @@ async def test_a_node_that_leaves_is_gone(store: Store) -> None:
     assert await store.renew("inc-a", now=NOW, ttl=TTL) is None
 
 
-async def test_lapsed_leases_are_revoked_and_told(store: Store) -> None:
+async def test_lapsed_leases_are_revoked_and_returned(store: Store) -> None:
     for incarnation, joined in (("old", 0), ("older", -1_000), ("young", 1_000), ("self", -9_000)):
         await join(store, incarnation, now=NOW + joined)
     revoked = await store.revoke_expired_leases(now=NOW + TTL + 1, by="self")
@@ -139,7 +139,7 @@ async def test_a_lease_is_over_after_its_last_millisecond(store: Store) -> None:
     assert len(await store.revoke_expired_leases(now=NOW + TTL + 1, by="inc-b")) == 1
 
 
-async def test_a_revoked_node_is_told_with_all_that_is_known(store: Store) -> None:
+async def test_a_revoked_node_is_returned_with_all_its_fields(store: Store) -> None:
     lapsed = replace(node("inc-a"), load={"held": 7})
     await store.register(lapsed)
     assert list(await store.revoke_expired_leases(now=NOW + HOUR, by="inc-b")) == [lapsed]
@@ -157,7 +157,7 @@ async def test_a_revoked_node_can_neither_renew_nor_claim_nor_record(store: Stor
         await record(store, succeed(claimed, NOW + HOUR))
 
 
-async def test_of_two_nodes_that_revoke_the_same_one_only_one_is_told(store: Store) -> None:
+async def test_only_one_of_two_concurrent_revocations_returns_the_node(store: Store) -> None:
     await join(store, "inc-a")
     await join(store, "inc-b", "inc-c", now=NOW + HOUR)
     done = await asyncio.gather(
@@ -169,7 +169,7 @@ async def test_of_two_nodes_that_revoke_the_same_one_only_one_is_told(store: Sto
 # --- rescue -------------------------------------------------------------------------------------
 
 
-async def test_what_a_gone_node_had_claimed_is_free_again(store: Store) -> None:
+async def test_the_claims_of_a_dead_node_are_released(store: Store) -> None:
     of = job(schedule=every(HOUR))
     await add(store, of)
     await join(store, "inc-a", "inc-b")
@@ -183,7 +183,7 @@ async def test_what_a_gone_node_had_claimed_is_free_again(store: Store) -> None:
     assert taken.execution.id == claimed.execution.id
 
 
-async def test_what_a_living_node_has_claimed_is_left_alone(store: Store) -> None:
+async def test_rescue_ignores_the_claims_of_a_live_node(store: Store) -> None:
     await add(store, job(), job())
     await join(store, "inc-a", "inc-b")
     (mine,) = (await claim(store, limit=1)).claims
@@ -193,14 +193,14 @@ async def test_what_a_living_node_has_claimed_is_left_alone(store: Store) -> Non
     assert await stored(store, mine) == mine.execution
 
 
-async def test_what_nobody_has_claimed_is_left_alone(store: Store) -> None:
+async def test_rescue_ignores_unclaimed_executions(store: Store) -> None:
     of = job()
     await add(store, of)
     await trigger(store, triggered(of))
     assert await rescue_all(store, NOW + HOUR) == []
 
 
-async def test_what_has_ended_is_left_alone(store: Store) -> None:
+async def test_rescue_ignores_ended_executions(store: Store) -> None:
     await add(store, job())
     await join(store)
     claimed = await claim_one(store)
@@ -209,7 +209,7 @@ async def test_what_has_ended_is_left_alone(store: Store) -> None:
     assert await rescue_all(store, NOW + HOUR) == []
 
 
-async def test_a_rescue_can_be_decided_as_an_end(store: Store) -> None:
+async def test_a_rescue_can_end_an_execution(store: Store) -> None:
     await add(store, job(delivery=DeliveryMode.AT_MOST_ONCE))
     await join(store)
     claimed = await claim_one(store)
@@ -242,7 +242,7 @@ async def test_a_rescue_is_decided_with_the_execution_and_the_present_job(store:
 
 
 @pytest.mark.parametrize(("end", "reason"), [(pause, Reason.PAUSED), (delete, Reason.DELETED)])
-async def test_what_its_job_no_longer_wants_ends_with_the_rescue(
+async def test_an_execution_that_its_job_no_longer_wants_ends_with_the_rescue(
     store: Store, end: Any, reason: Reason
 ) -> None:
     of = job(schedule=every(HOUR))
@@ -337,7 +337,7 @@ async def test_a_node_owns_what_it_claimed_until_it_ends(store: Store) -> None:
     assert list(await store.owned_claims("inc-a")) == []
 
 
-async def test_what_is_owned_comes_with_the_present_definition(store: Store) -> None:
+async def test_owned_claims_carry_the_current_definition(store: Store) -> None:
     of = job(schedule=every(HOUR))
     await add(store, of)
     await join(store)
@@ -350,7 +350,7 @@ async def test_what_is_owned_comes_with_the_present_definition(store: Store) -> 
     assert owned.job == gone
 
 
-async def test_what_is_owned_is_told_apart_by_id_and_version(store: Store) -> None:
+async def test_owned_claims_are_listed_with_their_job_version(store: Store) -> None:
     await add(store, job(), job())
     await join(store)
     one, other = (await claim(store, limit=2)).claims
@@ -408,7 +408,7 @@ async def test_a_revoked_node_owns_nothing_after_the_rescue(store: Store) -> Non
 # --- giving back --------------------------------------------------------------------------------
 
 
-async def test_what_was_given_back_is_as_if_never_claimed(store: Store) -> None:
+async def test_a_released_execution_is_as_if_never_claimed(store: Store) -> None:
     of = job(schedule=every(HOUR))
     await add(store, of)
     await join(store, "inc-a", "inc-b")
@@ -419,7 +419,7 @@ async def test_what_was_given_back_is_as_if_never_claimed(store: Store) -> None:
     assert (await claim_one(store, NOW + 5, incarnation="inc-b")).execution.attempts == ()
 
 
-async def test_a_retry_that_was_given_back_is_available_from_its_old_instant(
+async def test_a_retry_that_was_released_is_available_from_its_old_instant(
     store: Store,
 ) -> None:
     await add(store, job(schedule=at(NOW), retry=RetryPolicy(initial=MINUTE, jitter=0)))
@@ -432,7 +432,7 @@ async def test_a_retry_that_was_given_back_is_available_from_its_old_instant(
     assert len(after.attempts) == 1
 
 
-async def test_only_its_own_claims_can_be_given_back(store: Store) -> None:
+async def test_a_node_releases_only_its_own_claims(store: Store) -> None:
     await add(store, job(), job(), job())
     await join(store, "inc-a", "inc-b")
     mine, done = (await claim(store, limit=2)).claims
@@ -445,7 +445,7 @@ async def test_only_its_own_claims_can_be_given_back(store: Store) -> None:
     assert await stored(store, theirs) == theirs.execution
 
 
-async def test_thousands_of_claims_are_given_back(store: Store) -> None:
+async def test_thousands_of_claims_are_released(store: Store) -> None:
     await add(store, *(job() for _ in range(1_500)))
     await join(store)
     claimed = ids((await claim(store, limit=2_000)).claims)
@@ -454,5 +454,5 @@ async def test_thousands_of_claims_are_given_back(store: Store) -> None:
     assert (await store.stats(since=NOW, now=NOW)).pending == 1_500
 
 
-async def test_nothing_to_give_back_is_no_error(store: Store) -> None:
+async def test_releasing_no_claims_is_not_an_error(store: Store) -> None:
     await store.release_claims("inc-z", [], now=NOW)

@@ -65,7 +65,7 @@ async def missed(desk: AlertDesk) -> None:
 
 
 @pytest.mark.parametrize("fall", [reported, silent, recorded, lost, missed])
-async def test_a_fall_and_a_deletion_need_no_second_transaction(
+async def test_a_failure_and_a_deletion_need_no_second_transaction(
     desk: AlertDesk, fall: Callable[[AlertDesk], Awaitable[None]]
 ) -> None:
     hints = []
@@ -91,7 +91,7 @@ async def test_an_incident_opens_by_the_clock_of_the_server(desk: AlertDesk) -> 
     assert [view.state.opened_at for view in await desk.incidents()] == [NOW + HOUR]
 
 
-async def test_what_is_well_does_not_reach_the_alerts(
+async def test_a_healthy_subject_causes_no_alert_work(
     desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     await reported(desk)
@@ -165,7 +165,7 @@ async def test_signals_that_an_earlier_version_stored_come_first(desk: AlertDesk
     assert desk.news() == ["ops opened stays"]
 
 
-async def test_a_recovery_does_not_overtake_a_failure_that_was_put_off(
+async def test_a_recovery_does_not_overtake_a_failure_that_was_postponed(
     desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as broken:
@@ -176,7 +176,7 @@ async def test_a_recovery_does_not_overtake_a_failure_that_was_put_off(
     assert [view.state.closing for view in await desk.incidents()] == ["recovered"]
 
 
-async def test_a_pause_is_handed_out_until_it_is_carried_out(desk: AlertDesk) -> None:
+async def test_a_requested_pause_is_returned_until_it_is_applied(desk: AlertDesk) -> None:
     await desk.rule(pause_after=1)
     await drive.join(desk.store)
     await recorded(desk)

@@ -117,7 +117,7 @@ async def test_many_results_are_stored_at_once(store: Store) -> None:
     assert {one.id: one for one in await executions(store)} == {one.id: one for one in results}
 
 
-async def test_no_results_are_no_error(store: Store) -> None:
+async def test_an_empty_list_of_results_is_accepted(store: Store) -> None:
     await join(store)
     recorded = await record(store)
     assert (list(recorded.stored), list(recorded.rejected)) == ([], [])
@@ -171,14 +171,14 @@ async def test_a_result_is_rejected_after_another_node_has_taken_over(store: Sto
     assert list(recorded.stored) == [done]
 
 
-async def test_what_does_not_exist_is_rejected(store: Store) -> None:
+async def test_the_result_of_an_unknown_execution_is_rejected(store: Store) -> None:
     await join(store)
     unknown = close_execution(execution(job(), attempts=(attempt(),)), State.SUCCEEDED, None, NOW)
     recorded = await record(store, unknown)
     assert (list(recorded.stored), list(recorded.rejected)) == ([], [unknown.id])
 
 
-async def test_what_was_given_back_is_rejected(store: Store) -> None:
+async def test_the_result_of_a_released_claim_is_rejected(store: Store) -> None:
     claimed = await claimed_one(store)
     await store.release_claims("inc-a", [claimed.execution.id], now=NOW + 1)
     recorded = await record(store, succeed(claimed, NOW + 2))
@@ -233,7 +233,7 @@ async def test_a_retry_that_was_claimed_again_still_counts_as_stored(store: Stor
     assert await stored(store, claimed) == taken.execution
 
 
-async def test_a_repeated_record_takes_no_later_attempt_back(store: Store) -> None:
+async def test_a_repeated_record_does_not_undo_a_later_attempt(store: Store) -> None:
     first = await claimed_one(
         store, job(schedule=every(HOUR), retry=RetryPolicy(max_attempts=9, initial=SECOND))
     )
@@ -262,7 +262,7 @@ async def test_another_attempt_of_the_same_number_is_not_the_same_result(store: 
     assert await stored(store, claimed) == before
 
 
-async def test_a_repetition_in_part_stores_the_rest(store: Store) -> None:
+async def test_a_partly_repeated_batch_stores_its_new_results(store: Store) -> None:
     await add(store, job(), job())
     await join(store)
     first, second = (await claim(store)).claims
@@ -309,7 +309,7 @@ async def test_a_success_counts_although_the_job_was_paused_meanwhile(store: Sto
     assert list((await record(store, done)).stored) == [done]
 
 
-async def test_the_one_that_decides_on_void_sees_the_result_and_the_present_job(
+async def test_the_void_check_receives_the_result_and_the_current_job(
     store: Store,
 ) -> None:
     of = job(schedule=every(HOUR), retry=RetryPolicy(initial=SECOND))
@@ -335,7 +335,7 @@ async def test_only_retries_can_be_void(store: Store) -> None:
     assert list(recorded.stored) == [done]
 
 
-async def test_a_result_of_what_was_cancelled_is_rejected_and_keeps_its_attempts(
+async def test_a_result_of_a_cancelled_execution_is_rejected_and_keeps_its_attempts(
     store: Store,
 ) -> None:
     claimed = await claimed_one(store)
@@ -359,7 +359,7 @@ async def test_the_attempts_of_a_replaced_execution_are_kept(store: Store) -> No
     assert after.attempts == succeed(claimed, NOW + SECOND).attempts
 
 
-async def test_what_was_cancelled_before_it_was_claimed_keeps_no_attempts_of_others(
+async def test_an_execution_cancelled_before_it_was_claimed_keeps_no_attempts_of_others(
     store: Store,
 ) -> None:
     claimed = await claimed_one(store)
@@ -388,7 +388,7 @@ async def test_an_ended_execution_is_not_changed_by_a_late_result(store: Store) 
 @pytest.mark.parametrize(
     "answer", ["\ud800 is no character", "\0", "\ufffe\uffff", "x" * 1_000_000]
 )
-async def test_an_answer_that_cannot_be_stored_costs_no_other_result(
+async def test_a_response_that_cannot_be_stored_costs_no_other_result(
     store: Store, answer: str
 ) -> None:
     await add(store, *(job() for _ in range(3)))
@@ -409,7 +409,7 @@ async def test_an_answer_that_cannot_be_stored_costs_no_other_result(
     assert tally.succeeded == len(recorded.stored)
 
 
-async def test_a_rejected_bad_row_is_as_it_was(store: Store) -> None:
+async def test_a_rejected_bad_row_is_unchanged(store: Store) -> None:
     claimed = await claimed_one(store)
     odd = succeed(claimed, NOW + 1, error="\ud800")
     recorded = await record(store, odd)

@@ -38,7 +38,7 @@ async def test_a_repeated_request_is_found_before_its_names_look_taken(store: St
 
 
 @pytest.mark.parametrize("field", ["namespace", "operation", "key"])
-async def test_a_request_that_differs_in_its_key_is_another(store: Store, field: str) -> None:
+async def test_requests_with_different_keys_are_independent(store: Store, field: str) -> None:
     await create(store, job("a"), request=request("k"))
     other = request(**{"key": "k", field: "another"})
     assert await create(store, job("b"), request=other) is None
@@ -97,7 +97,7 @@ async def test_a_skipped_trigger_keeps_its_key_too(store: Store) -> None:
 
 
 @pytest.mark.parametrize("result", [None, [], {}, "id", {"ids": [], "n": 2.5, "ok": True}])
-async def test_a_result_is_given_back_as_it_was(store: Store, result: object) -> None:
+async def test_a_stored_result_is_returned_unchanged(store: Store, result: object) -> None:
     asked = request("k", result=result)
     await create(store, job("a"), request=asked)
     assert await create(store, job("b"), request=asked) == asked

@@ -1,4 +1,4 @@
-"""The port: taking back what was planned by a clock that was ahead."""
+"""The port: undoing plans that were made while the clock was ahead."""
 
 from dataclasses import replace
 
@@ -90,7 +90,7 @@ async def test_timers_go_back_to_the_first_fire_time_to_come(store: Store, limit
     assert await rewind_all(store, now, limit=limit) == []
 
 
-async def test_what_was_called_too_early_is_not_called_again(store: Store) -> None:
+async def test_a_fire_called_too_early_is_not_called_again(store: Store) -> None:
     hourly = job("hourly", schedule=every(HOUR), misfire=SKIP)
     await join(store)
     await add(store, hourly)
@@ -126,7 +126,7 @@ async def test_a_job_that_seemed_to_have_ended_is_active_again(store: Store) -> 
     assert {one.job.name for one in claimed.claims} == {"ending", "missed"}
 
 
-async def test_what_waits_does_not_wait_for_the_time_that_never_was(store: Store) -> None:
+async def test_waiting_executions_are_moved_back_with_the_clock(store: Store) -> None:
     retried, by_hand = job("retried", schedule=at(NOW)), job("by hand")
     patient = job("patient", schedule=at(NOW))
     await join(store)
@@ -170,7 +170,7 @@ async def test_a_retry_of_a_call_that_the_clock_left_behind_waits_for_its_delay(
     assert 0 < again.available_at - (NOW + SECOND) <= 2 * SECOND
 
 
-async def test_what_was_never_called_does_not_stand_in_the_way(store: Store) -> None:
+async def test_an_uncalled_future_execution_does_not_block_the_next_fire(store: Store) -> None:
     careful = job("careful", schedule=every(HOUR), overlap=Overlap.SKIP)
     await join(store)
     await add(store, careful)
@@ -194,7 +194,7 @@ async def test_jobs_that_do_not_fire_get_no_timer(store: Store) -> None:
     assert (await view(store, paused)).job.status is JobStatus.PAUSED
 
 
-async def test_a_job_that_was_made_too_late_counts_from_now(store: Store) -> None:
+async def test_a_job_that_was_created_in_the_future_counts_from_now(store: Store) -> None:
     made = job("made", schedule=every(MINUTE, anchor=AHEAD), created_at=AHEAD, updated_at=AHEAD)
     given = job("given", schedule=every(MINUTE, anchor=AHEAD + 1), created_at=AHEAD)
     await add(store, made, given, after=AHEAD)
@@ -250,7 +250,7 @@ def covered(rows: list[Execution]) -> list[int]:
 
 @pytest.mark.parametrize("overlap", Overlap)
 @pytest.mark.parametrize("seconds", [0, 3])
-async def test_ranges_leave_out_what_a_clock_that_was_ahead_has_called(
+async def test_ranges_leave_out_fires_that_a_clock_that_was_ahead_has_called(
     store: Store, seconds: int, overlap: Overlap
 ) -> None:
     skip = Misfire(policy=MisfirePolicy.SKIP, grace=0)
@@ -271,7 +271,7 @@ async def test_ranges_leave_out_what_a_clock_that_was_ahead_has_called(
     assert sum(row.skipped_count or 1 for row in rows) == 10
 
 
-async def test_what_has_ended_before_its_time_overlaps_with_nothing(store: Store) -> None:
+async def test_an_execution_that_ended_before_its_time_overlaps_with_nothing(store: Store) -> None:
     of = job("careful", schedule=every(SECOND), misfire=SKIP, overlap=Overlap.SKIP)
     await join(store)
     await add(store, of, after=NOW + 2 * SECOND)

@@ -19,7 +19,7 @@ async def find(client, query, **params):
     return [f"{one['namespace']}/{one['kind']}/{one['name']}" for one in response.json()["items"]]
 
 
-async def test_search_by_words_tags_kinds_and_despite_a_typo(store):
+async def test_search_matches_words_tags_kinds_and_typos(store):
     async with guarded(store) as server:
         await put(server, "jobs/sync-billing", JOB | {"tags": ["team:Growth", "100%_x"]})
         await put(server, "jobs/sync-billing-eu", JOB | {"tags": ["eu"]}, "payments")

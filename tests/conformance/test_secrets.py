@@ -76,7 +76,7 @@ async def test_a_deleted_secret_is_gone(store: Store) -> None:
     assert await store.put_secret(secret(), if_version=None)
 
 
-async def test_the_mark_changes_with_each_change(store: Store) -> None:
+async def test_the_change_marker_changes_with_each_write(store: Store) -> None:
     marks = [await store.secrets_fingerprint()]
     assert await store.secrets_fingerprint() == marks[0]
 

@@ -20,7 +20,7 @@ async def test_a_fact_is_set_on_condition_of_its_value(store: Store) -> None:
     assert await store.get_metadata("other") is None
 
 
-async def test_of_several_who_change_a_fact_at_once_one_does(store: Store) -> None:
+async def test_one_of_several_concurrent_writes_of_a_fact_succeeds(store: Store) -> None:
     for before, after in ((None, "x"), ("x", "y")):
         changed = await asyncio.gather(
             *(store.set_metadata("one", after, if_value=before) for _ in range(4))
@@ -28,7 +28,7 @@ async def test_of_several_who_change_a_fact_at_once_one_does(store: Store) -> No
         assert sorted(changed) == [False, False, False, True]
 
 
-async def test_all_who_ask_for_the_id_of_the_cluster_get_the_same_one(store: Store) -> None:
+async def test_every_caller_gets_the_same_cluster_id(store: Store) -> None:
     ids = iter("abcd")
     told = await asyncio.gather(*(ensure_cluster_id(store, lambda: next(ids)) for _ in range(3)))
     assert len(set(told)) == 1

@@ -91,7 +91,7 @@ async def test_the_newest_executions_of_each_bucket_are_counted_by_state(store: 
 
 
 @pytest.mark.parametrize("state", list(State))
-async def test_who_ran_in_a_stretch_of_time(store: Store, state: State) -> None:
+async def test_jobs_that_ran_in_a_period_are_found_by_state(store: Store, state: State) -> None:
     one, other = job("one", at(NOW + DAY)), job("other", at(NOW + DAY))
     await add(store, one, other)
     if state.final:

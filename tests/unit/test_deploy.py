@@ -367,7 +367,7 @@ def test_the_image_has_what_replication_needs() -> None:
     exec(check, {})
 
 
-def test_what_the_build_copies_is_in_its_context() -> None:
+def test_files_that_the_build_copies_are_in_its_context() -> None:
     ignored = (ROOT / ".dockerignore").read_text(encoding="utf-8").splitlines()
     allowed = {line.removeprefix("!") for line in ignored if line.startswith("!")}
     copied = {

@@ -134,7 +134,7 @@ def test_processes_that_start_at_once_migrate_once(tmp_path: Path) -> None:
     check_schema(path)
 
 
-async def test_what_an_older_program_stored_is_kept(tmp_path: Path) -> None:
+async def test_a_migration_keeps_the_stored_data(tmp_path: Path) -> None:
     """Of before 0005: claims by another index, completed jobs with that in their row."""
     path, fresh = tmp_path / "tocsin.db", tmp_path / "fresh.db"
     migrate(str(fresh))
