@@ -11,11 +11,20 @@ from types import SimpleNamespace
 import pytest
 
 from tests.support import mail, pem, scale
-from tests.support.postgres import new_database
-from tests.support.process import KEY, Tocsin, clean_environment, free_port, run_tocsin
+from tests.support.postgres import new_database, shared_server
+from tests.support.process import (
+    KEY,
+    WAIT_TIMEOUT,
+    Tocsin,
+    clean_environment,
+    free_port,
+    run_tocsin,
+)
 from tests.support.vault import running_vault
-from tocsin.node.doctor import machine
+from tocsin.node import databases
+from tocsin.node.doctor import database, machine
 from tocsin.node.settings import Settings
+from tocsin.store import sqlite
 
 LOCAL = {"TOCSIN_EGRESS_ALLOW": "127.0.0.0/8"}
 
@@ -172,3 +181,85 @@ def test_a_rejected_vault_login_is_reported(tmp_path, doctor):
         codes, text = doctor("--local", **settings, VAULT_CREDENTIAL="revoked")
     assert codes == {"integrations": ["vault_failing"]}
     assert "Vault rejected the token login" in text
+
+
+def zero_first_page(path, name):
+    with closing(sqlite3.connect(path)) as conn:
+        query = "SELECT rootpage, page_size FROM sqlite_master, pragma_page_size WHERE name = ?"
+        ((page, size),) = conn.execute(query, (name,))
+    with path.open("r+b") as file:
+        file.seek((page - 1) * size)
+        file.write(bytes(size))
+
+
+@pytest.fixture
+def file(tmp_path):
+    databases.migrate(f"sqlite:///{tmp_path}/tocsin.db")
+    return tmp_path / "tocsin.db"
+
+
+@pytest.mark.parametrize("name", ["audit", "audit_subject_id", "executions"])
+def test_damaged_table_or_index_is_reported_and_the_file_is_not_written(file, name):
+    zero_first_page(file, name)
+    before = file.read_bytes()
+    (finding,) = database.check_database(f"sqlite:///{file}").findings
+    assert (finding.code, file.read_bytes()) == ("damaged", before)
+    assert f"table {name.partition('_')[0]}" in finding.problem
+
+
+def test_damaged_list_of_free_pages_is_reported(file):
+    with closing(sqlite3.connect(file)) as conn:
+        conn.executescript("CREATE TABLE big AS SELECT zeroblob(99999); DROP TABLE big")
+    assert database.check_database(f"sqlite:///{file}").status == "ok"
+    with file.open("r+b") as raw:
+        raw.seek(36)  # The number of free pages: https://sqlite.org/fileformat.html
+        raw.write((3).to_bytes(4))
+    (finding,) = database.check_database(f"sqlite:///{file}").findings
+    assert finding.code == "damaged"
+
+
+def test_file_too_large_to_check_in_time_is_not_called_ok(file, monkeypatch):
+    monkeypatch.setattr(database, "SCAN_TIMEOUT", 0)
+    result = database.check_database(f"sqlite:///{file}")
+    assert result.status == "skipped"
+    assert "tocsin database backup" in result.detail
+
+
+def test_file_is_checked_while_a_writer_holds_the_lock(file):
+    with closing(sqlite3.connect(file)) as writer:
+        writer.execute("BEGIN IMMEDIATE")
+        assert sqlite.find_damage(str(file), WAIT_TIMEOUT) is None
+
+
+def test_trial_write_commits_and_leaves_no_row(file):
+    with closing(sqlite3.connect(file)) as conn:
+        rows, version = list(conn.iterdump()), conn.execute("PRAGMA data_version").fetchall()
+        assert database.check_database(f"sqlite:///{file}").status == "ok"
+        assert conn.execute("PRAGMA data_version").fetchall() != version
+        assert list(conn.iterdump()) == rows
+
+
+@pytest.mark.exhaustive
+def test_damaged_file_is_reported_locally_and_by_the_server(tmp_path, file, doctor):
+    zero_first_page(file, "backfills")
+    with closing(Tocsin(tmp_path).start()) as node:
+        for where in ("--local", f"--server=http://127.0.0.1:{node.port}"):
+            assert doctor(where)[0]["database"] == ["damaged"]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.needs("postgres")
+def test_read_only_postgresql_is_reported_locally_and_by_the_server(tmp_path, doctor):
+    url = new_database()
+    with closing(Tocsin(tmp_path, options=("--database", url)).start()) as node:
+        places = (f"--database={url}", f"--server=http://127.0.0.1:{node.port}")
+        assert not any("database" in doctor(where)[0] for where in places)
+        name = url.rpartition("/")[2]
+        shared_server().execute(f"ALTER DATABASE {name} SET default_transaction_read_only = on")
+        shared_server().execute(
+            f"SELECT pg_terminate_backend(pid, 9000) FROM pg_stat_activity WHERE datname = '{name}'"
+        )
+        for where in places:
+            codes, text = doctor(where)
+            assert (codes["database"], codes.get("server")) == (["unwritable"], None)
+            assert "is read-only" in text

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Literal
 import structlog
 
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.findings import Finding, FindingReporter
+from tocsin.domain.findings import CheckResult, Finding, FindingReporter
 from tocsin.domain.instant import Millis
 from tocsin.store import sqlite
 from tocsin.store.port import Store
@@ -121,6 +121,25 @@ def list_blockers(database: str) -> list[Finding]:
     from tocsin.store import postgres
 
     return postgres.list_blockers(database)
+
+
+def check_snapshots(database: str) -> CheckResult:
+    """Name the holder of the oldest snapshot, which only PostgreSQL reveals."""
+    if database_kind(database) == "sqlite":
+        return CheckResult()
+    from tocsin.store import postgres
+
+    return postgres.check_snapshots(database)
+
+
+def try_write(database: str) -> None:
+    """Commit a write that changes nothing; raises ``StoreError`` on failure."""
+    if database_kind(database) == "sqlite":
+        sqlite.try_write(_non_replica_path(database))
+    else:
+        from tocsin.store import postgres
+
+        postgres.try_write(database)
 
 
 def check_schema(database: str) -> None:

@@ -2,6 +2,7 @@
 
 import os
 import time
+from dataclasses import replace
 from pathlib import Path
 
 from tocsin.domain.errors import SchemaMismatch, StoreError, StoreLocked
@@ -11,12 +12,16 @@ from tocsin.engine.maintenance.clock_sync import SKEW_THRESHOLD
 from tocsin.node import databases
 from tocsin.store.migrations import NO_TABLES
 from tocsin.store.port import NodeStore
+from tocsin.store.sqlite import find_damage
 
 NOT_CREATED = "not created yet; the first start does that"
 
+SCAN_TIMEOUT = 15.0
+"""Seconds for reading a SQLite file, which leaves time for the trial write."""
+
 
 def check_database(database: str) -> CheckResult:
-    """Check that the database is reachable and suitable; skipped if it is still to be created."""
+    """Check that the database is suitable, intact and writable; skipped if it does not exist."""
     path = databases.sqlite_path(database)
     if path is not None and not os.path.exists(path):  # noqa: PTH110  # `Path.exists` may raise
         folder = Path(path).absolute().parent
@@ -29,6 +34,7 @@ def check_database(database: str) -> CheckResult:
     try:
         findings += databases.check_database(database)
         databases.check_schema(database)
+        result = _check_file(database, path) if path else CheckResult(detail="PostgreSQL")
     except SchemaMismatch as error:
         if NO_TABLES in str(error):
             return CheckResult(findings=findings, skipped=True, detail=f"tables are {NOT_CREATED}")
@@ -38,8 +44,42 @@ def check_database(database: str) -> CheckResult:
         remedy = "check TOCSIN_DATABASE, and that this user can reach and read the database"
         findings.append(Finding(code="unreachable", problem=str(error), remedy=remedy))
     else:
-        return CheckResult(findings=findings, detail=path or "PostgreSQL")
+        # A write could spread the damage.
+        return replace(result, findings=[*findings, *(result.findings or _check_write(database))])
     return CheckResult(findings=findings, skipped=True)
+
+
+def _check_file(database: str, path: str) -> CheckResult:
+    try:
+        damage = find_damage(path, SCAN_TIMEOUT)
+    except TimeoutError:
+        detail = (
+            f"only part of {path} could be checked in {SCAN_TIMEOUT:g} s; "
+            "`tocsin database backup` verifies all its data"
+        )
+        return CheckResult(skipped=True, detail=detail)
+    if damage is None:
+        return CheckResult(detail=path)
+    remedy = (
+        "check the disk; the node replaces its copy when the copies are next compared"
+        if databases.is_replica(database)
+        else "check the disk, and restore a backup or save the rest with: sqlite3 FILE .recover"
+    )
+    problem = f"the file {path} is damaged ({damage})"
+    return CheckResult(findings=[Finding(code="damaged", problem=problem, remedy=remedy)])
+
+
+def _check_write(database: str) -> list[Finding]:
+    if databases.is_replica(database):  # Only the replicated log may write to a copy.
+        return []
+    try:
+        databases.try_write(database)
+    except StoreError as error:
+        reason, _, remedy = str(error).partition("; ")
+        problem = f"a trial write failed: {reason}"
+        remedy = remedy or "end any blocker, and check the database's log"
+        return [Finding(code="unwritable", problem=problem, remedy=remedy)]
+    return []
 
 
 def exists(database: str) -> bool:
@@ -52,8 +92,9 @@ def exists(database: str) -> bool:
 
 
 def check_blockers(database: str) -> CheckResult:
-    """List the transactions that would hold up a migration."""
-    return CheckResult(findings=databases.list_blockers(database))
+    """List the transactions that would hold up a migration or a vacuum."""
+    locks, snapshots = databases.list_blockers(database), databases.check_snapshots(database)
+    return replace(snapshots, findings=[*locks, *snapshots.findings])
 
 
 async def check_clocks(store: NodeStore, node_name: str, now: Millis) -> CheckResult:

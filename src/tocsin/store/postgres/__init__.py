@@ -7,12 +7,20 @@
 - ``partitions``: merging of the daily partitions of older releases
 - ``schema``: migration and schema checks
 - ``checks``, ``blockers``: whether a database is suitable, and who holds locks in it
+- ``autovacuum``, ``snapshots``: interrupting a vacuum, and finding what holds it back
 - ``notifications``: messages between nodes
 - ``errors``: error translation
 """
 
 from tocsin.store.postgres.notifications import PostgresNotifications
-from tocsin.store.postgres.schema import check_database, check_schema, list_blockers, migrate
+from tocsin.store.postgres.schema import (
+    check_database,
+    check_schema,
+    check_snapshots,
+    list_blockers,
+    migrate,
+    try_write,
+)
 from tocsin.store.postgres.store import PostgresStore
 
 __all__ = [
@@ -20,6 +28,8 @@ __all__ = [
     "PostgresStore",
     "check_database",
     "check_schema",
+    "check_snapshots",
     "list_blockers",
     "migrate",
+    "try_write",
 ]

@@ -29,6 +29,9 @@ _NOT_OWNED = f"""{OWN_TABLES}
 _COLUMNS = f"""{OWN_TABLES}
     SELECT relname, attname FROM pg_class JOIN named USING (oid)
     JOIN pg_attribute ON attrelid = oid"""  # noqa: S608
+_STORED = f"""{OWN_TABLES}
+    SELECT oid::regclass::text FROM pg_class JOIN own USING (oid)
+    WHERE relkind = 'r' ORDER BY 1"""  # noqa: S608
 _TAKEN = """
     SELECT relname FROM pg_class JOIN pg_namespace n ON n.oid = relnamespace
     WHERE nspname = current_schema() AND relname = ANY(%s)"""
@@ -42,6 +45,11 @@ _OWN_SCHEMA = (
 def table_parameters() -> dict[str, list[str]]:
     """Return the parameters of a query that begins with ``OWN_TABLES``."""
     return {"tables": [*metadata.tables, migrations.VERSION_TABLE]}
+
+
+def list_tables(conn: Connection) -> list[str]:
+    """Return the quoted names of Tocsin's tables and partitions that store rows."""
+    return [row[0] for row in raw_connection(conn).execute(_STORED, table_parameters())]
 
 
 def run_checks(conn: Connection, name: str) -> list[Finding]:

@@ -17,6 +17,7 @@ from sqlalchemy import Connection
 from tocsin.domain.instant import DAY, Millis
 from tocsin.store.migrations import legacy
 from tocsin.store.postgres.arrays import array_literal
+from tocsin.store.postgres.autovacuum import suspend_autovacuum
 from tocsin.store.postgres.errors import unwrap_driver_error
 from tocsin.store.postgres.statements import database_time, raw_connection
 from tocsin.store.sql.history import MOVING_UNTIL_KEY, lock_position, moving_until
@@ -35,6 +36,7 @@ DAYS_AT_ONCE = 20
 LOCK_TIMEOUT = 200
 """Milliseconds to wait for a lock on the table."""
 
+_DEFAULT = "executions_default"  # Detaching a day locks it too.
 _MOVING_PREFIX = "executions_moving_"
 _PREFIX = "executions_p"
 _LOCK = 7_308_604_895_131_414  # "execs"; serializes partition changes across nodes.
@@ -88,13 +90,15 @@ def merge_partitions(conn: Connection) -> bool:
         elif _end_of_day(name) < closed_before and _is_history_counted(conn):
             _begin_moving(conn, name)
             return True
+    if not small:
+        return False
+    suspend_autovacuum(conn, [_DEFAULT, *small])
     for name in small:
         driver.execute(f"ALTER TABLE executions DETACH PARTITION {name}")
         _move_rows(conn, name, "true")
         driver.execute(f"DROP TABLE {name}")
-    if small:
-        log.info("partitions.merged", left=len(days) - len(small))
-    return bool(small)
+    log.info("partitions.merged", left=len(days) - len(small))
+    return True
 
 
 def find_moving_table(conn: Connection) -> str | None:
@@ -114,6 +118,7 @@ def _begin_moving(conn: Connection, name: str) -> None:
     driver, moving = raw_connection(conn), name.replace(_PREFIX, _MOVING_PREFIX)
     driver.execute("SET LOCAL statement_timeout = 0")
     needed = _find_needed_rows(conn, name)  # A scan, so it precedes the locks.
+    suspend_autovacuum(conn, [_DEFAULT, name])
     lock_position(conn)  # Retention must not learn of the move halfway through a batch.
     driver.execute(f"ALTER TABLE executions DETACH PARTITION {name}")
     driver.execute(f"ALTER TABLE {name} RENAME TO {moving}")
@@ -146,6 +151,7 @@ def _continue_moving(conn: Connection, table: str) -> None:
         swap_metadata(conn, MOVING_UNTIL_KEY, "")
         return
     # A step of its own, because a backup can hold it up for hours.
+    suspend_autovacuum(conn, [table])
     raw_connection(conn).execute(f"SET LOCAL lock_timeout = {LOCK_TIMEOUT}")
     raw_connection(conn).execute(f"DROP TABLE {table}")
 

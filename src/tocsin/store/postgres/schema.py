@@ -3,19 +3,23 @@
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
+from threading import Timer
 
 from psycopg.errors import DeadlockDetected, LockNotAvailable
 from sqlalchemy import Connection
 
-from tocsin.domain.errors import SchemaMismatch
-from tocsin.domain.findings import Finding, FindingReporter
+from tocsin.domain.errors import SchemaMismatch, StoreUnavailable
+from tocsin.domain.findings import CheckResult, Finding, FindingReporter
 from tocsin.store import migrations
+from tocsin.store.postgres.autovacuum import suspend_autovacuum
 from tocsin.store.postgres.blockers import find_blockers, find_lock_holders
-from tocsin.store.postgres.checks import run_checks
-from tocsin.store.postgres.database import make_engine, redact_dsn, transaction
+from tocsin.store.postgres.checks import list_tables, run_checks
+from tocsin.store.postgres.database import begin_write_sql, make_engine, redact_dsn, transaction
 from tocsin.store.postgres.errors import translate_error, unwrap_driver_error
+from tocsin.store.postgres.snapshots import check_oldest_snapshot
 from tocsin.store.postgres.statements import raw_connection
 from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.metadata_keys import write_and_undo
 
 MIGRATION_LOCK = 8_389_209_319_006_466_419
 """The advisory lock that serializes migrations."""
@@ -28,6 +32,9 @@ POLL_INTERVAL = 0.25
 
 MAX_RETRY_DELAY = 30.0
 """Seconds after which a migration is tried again although its blockers remain."""
+
+WRITE_TIMEOUT = 10.0
+"""Seconds that a trial write may take."""
 
 # The last two settings release the locks of a program that is frozen or killed. A server on Windows
 # rejects the last one.
@@ -71,9 +78,34 @@ def check_database(url: str) -> list[Finding]:
 
 
 def list_blockers(url: str) -> list[Finding]:
-    """Return the long transactions that hold locks on Tocsin's tables."""
+    """Return the long transactions that hold locks on Tocsin's tables, except autovacuum."""
     with _open_connection(url) as conn:
-        return list(find_blockers(conn).values())
+        return list(find_blockers(conn, with_autovacuum=False).values())
+
+
+def check_snapshots(url: str) -> CheckResult:
+    """Name the holder of the oldest snapshot."""
+    with _open_connection(url) as conn:
+        return check_oldest_snapshot(conn)
+
+
+def try_write(url: str) -> None:
+    """Commit a write that changes nothing; raises ``StoreError`` on failure."""
+    with _open_connection(url) as conn:
+        # No timeout of the server ends a commit's wait for a standby. Once cancelled, it succeeds.
+        timer, began = Timer(WRITE_TIMEOUT, raw_connection(conn).cancel_safe), time.monotonic()
+        timer.start()
+        try:
+            with transaction(conn, begin_write_sql()):
+                write_and_undo(conn)
+        finally:
+            timer.cancel()
+            timer.join()
+    if time.monotonic() - began >= WRITE_TIMEOUT:
+        raise StoreUnavailable(
+            f"the database {redact_dsn(url)} did not commit within {WRITE_TIMEOUT:g} s; check its "
+            "disk, and that the standbys in synchronous_standby_names are connected"
+        )
 
 
 def _try_to_migrate(conn: Connection, name: str, report: FindingReporter) -> bool | None:
@@ -83,7 +115,9 @@ def _try_to_migrate(conn: Connection, name: str, report: FindingReporter) -> boo
             raw_connection(conn).execute("SELECT pg_advisory_xact_lock(%s)", (MIGRATION_LOCK,))
             findings = run_checks(conn, name)
             migrations.refuse_if_new(conn, findings)
-            _require_ownership_to_migrate(conn, findings)
+            if migrations.is_due(conn):
+                _require_ownership(findings)
+                suspend_autovacuum(conn, list_tables(conn))
             changed = migrations.upgrade(conn, name, one_step=True)
     except Exception as error:
         if isinstance(unwrap_driver_error(error), LockNotAvailable | DeadlockDetected):
@@ -95,9 +129,9 @@ def _try_to_migrate(conn: Connection, name: str, report: FindingReporter) -> boo
     return changed
 
 
-def _require_ownership_to_migrate(conn: Connection, findings: list[Finding]) -> None:
+def _require_ownership(findings: list[Finding]) -> None:
     for finding in findings:
-        if finding.code == "ownership" and migrations.is_due(conn):
+        if finding.code == "ownership":
             raise SchemaMismatch(f"a migration is due, but {finding}")
 
 

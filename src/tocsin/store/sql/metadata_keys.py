@@ -1,6 +1,6 @@
 """Global key-value metadata, which is stored in the ``facts`` table."""
 
-from sqlalchemy import Connection, bindparam, select, update
+from sqlalchemy import Connection, bindparam, delete, select, update
 
 from tocsin.store.sql.tables import facts
 from tocsin.store.sql.upsert import insert_if_new
@@ -40,6 +40,13 @@ def swap_metadata(conn: Connection, name: str, value: str) -> str | None:
     if before is not None:
         set_metadata(conn, name, value, if_value=before)
     return before
+
+
+def write_and_undo(conn: Connection) -> None:
+    """Add and delete a key that nothing else uses, so that the commit has to reach the disk."""
+    name = "trial_write"
+    set_metadata(conn, name, "", if_value=None)
+    conn.execute(delete(facts).where(facts.c.name == name))
 
 
 def _lock_or_create_key(conn: Connection, name: str, default: str) -> str | None:

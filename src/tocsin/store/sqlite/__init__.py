@@ -5,12 +5,13 @@
 - ``engine``: connections and transactions
 - ``runner``: threaded or inline execution
 - ``schema``: migration and schema checks
-- ``checks``: whether a file is suitable, and who locks it
+- ``checks``, ``integrity``: whether a file is suitable and intact, and who locks it
 - ``upkeep``: backup and compaction
 - ``errors``: error translation
 """
 
-from tocsin.store.sqlite.checks import check_database, list_blockers
+from tocsin.store.sqlite.checks import check_database, list_blockers, try_write
+from tocsin.store.sqlite.integrity import find_damage
 from tocsin.store.sqlite.runner import BlockingRunner, InlineRunner, ThreadRunner
 from tocsin.store.sqlite.schema import check_schema, migrate
 from tocsin.store.sqlite.store import SqliteStore
@@ -22,6 +23,8 @@ __all__ = [
     "ThreadRunner",
     "check_database",
     "check_schema",
+    "find_damage",
     "list_blockers",
     "migrate",
+    "try_write",
 ]

@@ -11,6 +11,7 @@ from tocsin.domain.findings import Finding
 from tocsin.store import migrations
 from tocsin.store.migrations.foreign_tables import OWN_NAMES, find_replaced_tables, find_taken_names
 from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.metadata_keys import write_and_undo
 from tocsin.store.sqlite.engine import connect, transaction
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.statements import raw_connection
@@ -53,6 +54,16 @@ def run_checks(conn: Connection, path: str) -> list[Finding]:
     elif revision == migrations.HEAD:
         findings += find_replaced_tables(path, driver.execute(_COLUMNS))
     return findings
+
+
+def try_write(path: str) -> None:
+    """Commit a write that changes nothing; raises ``StoreError`` on failure."""
+    with (
+        translated_errors(translate_error, path),
+        connect(path, "rw") as conn,
+        transaction(conn, "BEGIN IMMEDIATE"),
+    ):
+        write_and_undo(conn)
 
 
 def list_blockers(path: str) -> list[Finding]:
