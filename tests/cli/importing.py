@@ -21,7 +21,7 @@ def drop_source(definition):
 
 @pytest.fixture(name="convert")
 def convert_fixture(tmp_path, capfd, monkeypatch):
-    monkeypatch.setattr("tocsin.cli.imports.cron_session.ETC", tmp_path / "etc")
+    monkeypatch.setattr("tocsin.standalone.adopt.cron_session.ETC", tmp_path / "etc")
 
     def convert(content, *options, name="input"):
         path = tmp_path / name

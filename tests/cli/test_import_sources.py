@@ -24,7 +24,7 @@ def google_key():
 @pytest.fixture
 def pipeline(shell, tmp_path, monkeypatch):
     """Import a text as a file, store the secrets that it needs, and apply it."""
-    monkeypatch.setattr("tocsin.cli.imports.cron_session.ETC", tmp_path / "etc")
+    monkeypatch.setattr("tocsin.standalone.adopt.cron_session.ETC", tmp_path / "etc")
 
     def pipeline(name, text, *options, status=0, export=False):
         path = tmp_path / name

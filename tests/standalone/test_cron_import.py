@@ -162,7 +162,7 @@ def test_a_line_does_what_it_did_under_cron_or_is_paused(
     expected = collect(records)
 
     (tmp_path / "table").write_text(table)
-    monkeypatch.setattr("tocsin.cli.imports.cron_session.ETC", tmp_path / "etc")
+    monkeypatch.setattr("tocsin.standalone.adopt.cron_session.ETC", tmp_path / "etc")
     line = ["import", str(tmp_path / "table"), "--user-column", "--runner-file", str(host.config)]
     assert run(line) == 0
     jobs = yaml.safe_load(capfd.readouterr().out)["jobs"]

@@ -1,21 +1,12 @@
 """What an import knows besides the imported file: the user's options and facts about this host."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
 from tocsin.domain.import_source import read_source
 from tocsin.importers.commands.runner_file import CommandTable
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class CronSession:
-    """What cron gets from PAM on this host."""
-
-    environment: Mapping[str, str] = field(default_factory=dict)
-    """The variables of ``/etc/environment`` and ``/etc/default/locale``."""
-    expired_users: Collection[str] = ()
-    """The users whose commands cron refuses to run."""
+from tocsin.standalone.adopt.cron_session import CronSession
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -126,7 +126,6 @@ def import_command(
     tocsin import crontab.txt > jobs.yaml && tocsin apply jobs.yaml
     """
     from tocsin.cli.files.definitions import parse_documents
-    from tocsin.cli.imports.cron_session import read_cron_session
     from tocsin.cli.imports.render import render_file, summarize_missing_values
     from tocsin.cli.imports.runner_files import (
         current_user,
@@ -137,10 +136,11 @@ def import_command(
     from tocsin.cli.imports.source import identify_source
     from tocsin.domain.schedule.zone_hints import check_zone
     from tocsin.importers.detection import Format, detect_text_format
-    from tocsin.importers.options import CronSession, ImportOptions
+    from tocsin.importers.options import ImportOptions
     from tocsin.importers.reader import import_file
     from tocsin.services.jobs.schemas import NAME_PATTERN
     from tocsin.services.jobs.targets.http_schema import SECRET_PATTERN
+    from tocsin.standalone.adopt.cron_session import CronSession, read_cron_session
     from tocsin.standalone.timezone import system_timezone
 
     kind, path = _parse_format_and_path(words)

@@ -1,15 +1,26 @@
 """Read what PAM gives the commands of this host's cron."""
 
-import re
-from pathlib import Path
+from __future__ import annotations
 
-from tocsin.importers.options import CronSession
+import re
+from collections.abc import Collection, Mapping
+from pathlib import Path
+from typing import NamedTuple
 
 ETC = Path("/etc")
 
 _CRON_UNIT = "systemd/system/multi-user.target.wants/cron.service"
 _DAY = 86_400_000
 _ASSIGNMENT = re.compile(r"^[ \t]*(?:export )?(\w+)=([^#\n]*)", re.MULTILINE | re.ASCII)
+
+
+class CronSession(NamedTuple):
+    """What cron gets from PAM on a host."""
+
+    environment: Mapping[str, str] = {}
+    """The variables of ``/etc/environment`` and ``/etc/default/locale``."""
+    expired_users: Collection[str] = ()
+    """The users whose commands cron refuses to run."""
 
 
 def read_cron_session(now: int) -> CronSession:
