@@ -18,7 +18,10 @@ def main() -> None:
 
         if wanted := parse_args(sys.argv[2:]):
             os._exit(run_command(wanted))
-    wants_help = {"-h", "--help"}.intersection(sys.argv) and sys.argv[2:3] != ["setup"]
+    wants_help = {"-h", "--help"}.intersection(sys.argv) and sys.argv[2:3] not in (
+        ["setup"],
+        ["adopt"],
+    )
     if sys.argv[1:2] == ["runner"] and not wants_help:
         # It runs for months and forks for each command, so it loads nothing else.
         import tocsin

@@ -35,6 +35,7 @@ PUBLIC = {
     # These need a runner's key; see test_command_permission.py.
     ("POST", "/api/v1/runner/poll"),
     ("POST", "/api/v1/runner/check"),
+    ("POST", "/api/v1/runner/crontab"),
     ("POST", "/api/v1/runner/enrol"),  # an enrolment token
     *(
         ("POST", f"/api/v1/runner/runs/{{ref}}/{name}")

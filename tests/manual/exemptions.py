@@ -11,9 +11,7 @@ COMMANDS = {
     r"(sudo )?make ": "builds or tests this repository; only the targets are checked",
     r"(\w+=\w+ |sudo )*\.venv/bin/(pytest |python (-m bench |-m tests\.|tools/))": "developer tool",
     r"(pg_dump|pg_restore|psql) ": "run by tests/postgres/test_backup.py",
-    r"tocsin runner .*--key-file ": "does not end; run by test_crontab_tour.py",
-    r"sudo (python3 tocsin\.pyz |tocsin runner |crontab )": "run by test_replace_cron.py",
-    r"tocsin import crontab\.txt .* --schedules-in-file ": "run by test_replace_cron.py",
+    r"sudo (python3 tocsin\.pyz |tocsin runner )": "run by tests/hosts/test_replace_cron.py",
     r"tocsin doctor": "its exit code depends on the machine; run by tests/cli/test_doctor.py",
     r"tocsin serve .*--(cluster|etcd) ": "needs other machines; only the options are checked",
 }

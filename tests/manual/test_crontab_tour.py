@@ -1,11 +1,10 @@
-"""The README's three commands move a crontab, and its lines then run as they did in cron."""
+"""An imported crontab runs as it did in cron, on a runner that is started without root."""
 
 import subprocess
 from contextlib import ExitStack
 
 import pytest
 
-from tests.manual.pages import ROOT, blocks, commands
 from tests.manual.sandbox import Sandbox
 from tests.support.process import wait_until
 
@@ -20,8 +19,13 @@ HOME={home}
 
 
 def test_a_crontab_is_moved_in_three_commands(tmp_path):
-    (block,) = [one for one in blocks((ROOT / "README.md").read_text()) if "crontab -l" in one[1]]
-    import_line, key_line, runner_line = commands(*block)
+    import_line = (
+        "crontab -l | tocsin import - --runner-file runner.toml --runner my-host | tocsin apply -"
+    )
+    key_line = "(umask 077; tocsin runners add my-host > runner.key)"
+    runner_line = (
+        "tocsin runner --config runner.toml --key-file runner.key --server http://127.0.0.1:8080"
+    )
     with ExitStack() as stack:
         sandbox = Sandbox(tmp_path, stack)
         (tmp_path / "crontab").write_text(CRONTAB.format(home=tmp_path))

@@ -49,9 +49,8 @@ class Terminals(Sandbox):
             line = MAKE_RUN.replace("$(ARGS)", self.rewrite(arguments))
             self._foreground.enter_context(self._running(line))
             wait_until(self._is_ready, "the server is ready")
-        elif command.startswith("tocsin runner "):
-            with self._running(f"{self.rewrite(command)} --state-dir state"):
-                wait_until(lambda: self.get("/runners/my-host")["status"] == "online", command)
+        elif command.startswith("sudo "):
+            return  # It changes the machine, so tests/hosts/test_replace_cron.py runs it.
         elif command in EVENTUALLY:
             wait_until(lambda: re.search(EVENTUALLY[command], self.shell(command)), command, poll=1)
         elif command != "source .venv/bin/activate":  # `tocsin` is on the path already.

@@ -33,7 +33,7 @@ from tocsin.api.monitors.pings import PingMiddleware
 from tocsin.api.pools import routes as pools
 from tocsin.api.reliability import routes as reliability
 from tocsin.api.resources import owners, plans
-from tocsin.api.runners import enrolment
+from tocsin.api.runners import crontabs, enrolment
 from tocsin.api.runners import protocol as runner_protocol
 from tocsin.api.runners import routes as runners
 from tocsin.api.search import routes as search
@@ -84,6 +84,7 @@ RESOURCES = {
     runners: "runners",
     runner_protocol: "runners",
     enrolment: "runners",
+    crontabs: "runners",
     monitor_metrics: "monitors",
     monitors: "monitors",
     schedulers: "monitors",

@@ -26,6 +26,9 @@ MAX_OUTPUT_LENGTH = 64 * 1024 * 1024
 MAX_HOST_PREFIX = 63
 """Characters of the runner's labels that begin a job's name; enough for any host name."""
 
+PAUSED_BECAUSE = "paused because "
+"""The start of the comment that says why a job is paused."""
+
 _PRIVATE_HOST = re.compile(r"[^.:]+|.*\.(?:svc|local|internal|lan|consul)")
 
 
@@ -138,7 +141,7 @@ class ImportCollector:
             return ""
         reason = explain_import_error(reason)
         self.warnings.append(f"{format_placeholders(location)} is paused because {reason}")
-        return f"paused because {reason}"
+        return f"{PAUSED_BECAUSE}{reason}"
 
     def add_monitor(self, location: str, name_hint: str, *comments: str, **definition: Any) -> None:
         """Add a monitor; raises ``Untranslatable`` if the server would reject it."""

@@ -9,10 +9,12 @@ USAGE = """\
 Usage: tocsin exec --monitor NAME [OPTIONS] -- COMMAND
        tocsin runner [OPTIONS]
        tocsin runner setup --server URL --token TOKEN
+       tocsin runner adopt [--undo] [CRONTAB...]
        tocsin --version
 
   exec     Run a command, and report its start and its end to a monitor.
-  runner   Run the commands of jobs on this host; setup installs it.
+  runner   Run the commands of jobs on this host; setup installs it, and adopt
+           moves the crontabs to it.
 
 All accept --help. The other commands are in the tocsin package.
 """
@@ -52,8 +54,8 @@ def main(version: str) -> None:
     if name == ["runner"]:
         from tocsin.standalone.runner.main import main as run_runner
 
-        if args[1:2] == ["setup"]:
-            rest = ["setup", *leading, *args[2:]]
+        if args[1:2] in (["setup"], ["adopt"]):
+            rest = [args[1], *leading, *args[2:]]
         sys.exit(run_runner(rest, version))
     if name == ["exec"]:
         from tocsin.standalone.exec.wrapper import parse_args, run

@@ -5,6 +5,7 @@ They ignore unknown fields, so that runners and nodes can be upgraded in any ord
 
 import asyncio
 from collections.abc import Coroutine
+from functools import partial
 from typing import Annotated, Any, Literal, Required, TypeVar
 
 import structlog
@@ -98,16 +99,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes of the runner protocol."""
     runs, polls = context.services.command_runs, context.services.runner_polls
     schedules = context.services.runner_schedules
-
-    async def authenticate(request: Request) -> Runner:
-        key = read_api_key(request)
-        runner = None if key is None else await runs.authenticate(key)
-        if runner is None:
-            log.warning("auth.refused", address=get_client_address(request), path=PREFIX)
-            raise unauthorized_error(
-                "this needs a runner's key, from 'tocsin runners add' or 'tocsin runners rotate'"
-            )
-        return runner
+    authenticate = partial(authenticate_runner, context)
 
     @app.post(f"{PREFIX}/poll", include_in_schema=False)
     @public_route()
@@ -149,10 +141,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(f"{PREFIX}/check", include_in_schema=False)
     @public_route()
     async def check(request: Request) -> Response:
+        received_at = context.now()
         runner = await authenticate(request)
         body = await _read_body(request, _CheckIn, MAX_POLL_BODY)
         report = await schedules.check(runner, body.get("schedules", {}))
-        found = {"schedule_errors": _errors_json(report), "descriptions": report.descriptions}
+        found = {
+            "schedule_errors": _errors_json(report),
+            "descriptions": report.descriptions,
+            "stored": report.stored,
+            "received_at_ms": received_at,
+            "answered_at_ms": context.now(),
+        }
         return json_response(identity_json(runner) | found)
 
     @app.post(f"{PREFIX}/runs/{{ref}}/take", include_in_schema=False)
@@ -190,6 +189,18 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         report = convert(body, CommandResult)
         await runs.finish(runner, request.path_params["ref"], body["claim"], report)
         return json_response({})
+
+
+async def authenticate_runner(context: ApiContext, request: Request) -> Runner:
+    """Return the runner whose key a request carries."""
+    key = read_api_key(request)
+    runner = None if key is None else await context.services.command_runs.authenticate(key)
+    if runner is None:
+        log.warning("auth.refused", address=get_client_address(request), path=PREFIX)
+        raise unauthorized_error(
+            "this needs a runner's key, from 'tocsin runners add' or 'tocsin runners rotate'"
+        )
+    return runner
 
 
 def identity_json(runner: Runner) -> dict[str, object]:

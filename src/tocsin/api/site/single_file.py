@@ -22,6 +22,7 @@ _SOURCES = (
     "client/tls.py",
     "domain/__init__.py",
     "domain/secret_forms.py",
+    "files.py",
     "standalone/**/*.py",
 )
 # Any Python can parse this.

@@ -12,9 +12,7 @@ from tocsin.cli.display.output import print_note
 from tocsin.cli.files.text_input import read_input
 from tocsin.importers.discovery.crontab import Crontab, make_crontab
 from tocsin.importers.discovery.timers import Timer, service_name
-
-SPOOLS = ("var/spool/cron/crontabs", "var/spool/cron/tabs", "var/spool/cron")
-"""Directories of user crontabs on Debian, SUSE and Red Hat; only root can read them."""
+from tocsin.standalone.adopt.crontabs import SPOOLS
 
 BACKUP_SUFFIXES = (".dpkg-", ".rpm", ".bak", ".swp", "~")
 """Suffixes of files in ``cron.d`` that cron ignores."""

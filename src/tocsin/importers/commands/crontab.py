@@ -14,6 +14,8 @@ from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import ImportCollector
 from tocsin.importers.shell.lists import find_outside_variables
 
+AT_BOOT = "it runs when the machine starts; leave it in cron"
+
 _NOT_VARIABLES = frozenset({"SHELL", "LOGNAME", "CRON_TZ", "RANDOM_DELAY"})
 """Crontab settings that are not exported: they become job fields, or cron ignores them."""
 _ALWAYS_SET = frozenset({"HOME", "LOGNAME", "PATH", "SHELL", "USER"})
@@ -40,7 +42,7 @@ def read_crontab_commands(table: Crontab, collector: ImportCollector) -> None:
 
 def _add_job(line: ScheduledCommand, table: Crontab, collector: ImportCollector) -> None:
     if line.schedule is None:
-        raise Untranslatable("it runs when the machine starts; leave it in cron")
+        raise Untranslatable(AT_BOOT)
     options = collector.options
     shell = line.settings.get("SHELL")
     command, warnings = adapt_shell_conditions(line.command, shell or "/bin/sh")

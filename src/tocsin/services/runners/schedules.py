@@ -46,6 +46,8 @@ class ScheduleReport:
     """Each problem with its command, which is empty if all schedules are refused."""
     descriptions: dict[str, str] = field(default_factory=dict)
     """Each valid schedule in words."""
+    stored: dict[str, str] = field(default_factory=dict)
+    """The status of each job that was already stored as its command defines it."""
     pending: bool = False
     """Whether changes are left for the next poll."""
 
@@ -127,6 +129,8 @@ class ScheduleService:
                 report.descriptions[command] = outcome.job.spec.schedule.describe()
                 if outcome.result is not Result.UNCHANGED:
                     changed[command] = definitions[command]
+                else:
+                    report.stored[command] = outcome.job.status.value
             else:
                 report.refuse(command, outcome)
         return report, changed

@@ -30,6 +30,10 @@ def main(args: Sequence[str], version: str) -> int:
         from tocsin.standalone.runner import setup
 
         return setup.main(args[1:])
+    if args and args[0] == "adopt":
+        from tocsin.standalone.adopt import command
+
+        return command.main(args[1:])
     options = _build_parser().parse_args(args)
     directory = Path(options.state_dir or _default_state_directory()).absolute()
     try:

@@ -2,7 +2,8 @@
 
 HELP = """Run the commands of jobs on this host.
 
-'tocsin runner setup' registers the host and installs the service."""
+'tocsin runner setup' registers the host and installs the service.
+'tocsin runner adopt' moves the host's crontabs to it."""
 
 DEFAULT_MAX_RUNS = 64
 MAX_RUNS = 256

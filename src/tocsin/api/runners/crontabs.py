@@ -1,0 +1,74 @@
+"""The route that converts a crontab for ``tocsin runner adopt``. It stores and logs none of it."""
+
+import asyncio
+from dataclasses import asdict
+from typing import Annotated, Any
+
+from fastapi import FastAPI, Request, Response
+from pydantic import Field
+from typing_extensions import TypedDict
+
+from tocsin.api.auth.permissions import public_route
+from tocsin.api.context import ApiContext
+from tocsin.api.http.body import read_json
+from tocsin.api.http.responses import json_response
+from tocsin.api.runners.protocol import MAX_BODY, PREFIX, authenticate_runner
+from tocsin.domain.errors import Forbidden, InvalidInput
+from tocsin.domain.instant import Millis
+from tocsin.services.common.validation import validate_input
+
+_Variables = Annotated[dict[str, str], Field(max_length=200)]
+
+
+class _CrontabIn(TypedDict):
+    text: str
+    user: str
+    """Empty for a system crontab."""
+    timezone: str
+    cronie: bool
+    environment: _Variables
+    expired_users: list[str]
+    variables: _Variables
+    notify_output: Annotated[list[str], Field(max_length=20)]
+    taken: list[str]
+    """The names that the host's other commands have."""
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the route."""
+    one_at_a_time = asyncio.Lock()
+
+    @app.post(f"{PREFIX}/crontab", include_in_schema=False)
+    @public_route()
+    async def convert_crontab(request: Request) -> Response:
+        runner = await authenticate_runner(context, request)
+        if not runner.allow_schedules:
+            raise Forbidden(f"this needs: tocsin runners allow-schedules {runner.name}")
+        body = validate_input(_CrontabIn, await read_json(request, MAX_BODY))
+        async with one_at_a_time:
+            lines = await asyncio.to_thread(_convert, body, runner.name, context.now())
+        return json_response({"lines": lines}, headers={"Cache-Control": "no-store"})
+
+
+def _convert(body: _CrontabIn, runner: str, now: Millis) -> list[dict[str, Any]]:
+    # Most nodes never need the importers.
+    from tocsin.importers.commands.adoption import convert_crontab
+    from tocsin.importers.commands.runner_file import CommandTable
+    from tocsin.importers.errors import InvalidFile
+    from tocsin.importers.options import ImportOptions
+    from tocsin.standalone.adopt.cron_session import CronSession
+
+    options = ImportOptions(
+        now=now,
+        zone=body["timezone"],
+        variables=body["variables"],
+        notify_output=tuple(body["notify_output"]),
+        hostname=runner,
+        user=body["user"],
+        cron_session=CronSession(body["environment"], set(body["expired_users"])),
+        existing_commands=dict.fromkeys(body["taken"], CommandTable(settings={})),
+    )
+    try:
+        return list(map(asdict, convert_crontab(body["text"], options, cronie=body["cronie"])))
+    except InvalidFile as error:
+        raise InvalidInput.of("text", str(error)) from None

@@ -1,0 +1,186 @@
+"""The command line of ``tocsin runner adopt``, and what it prints."""
+
+from __future__ import annotations
+
+import argparse
+import fcntl
+import os
+import textwrap
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from pathlib import Path
+
+from tocsin.standalone.adopt.handover import back_up, move_to_cron, move_to_runner
+from tocsin.standalone.adopt.plan import CrontabPlan, Line, plan_adoption, plan_undo
+from tocsin.standalone.adopt.server import Server
+from tocsin.standalone.runner.addresses import find_servers
+from tocsin.standalone.runner.config import ConfigError
+from tocsin.standalone.runner.environment import load_variables
+from tocsin.standalone.runner.failure import Failed, run_command
+from tocsin.standalone.runner.files import ConfigFiles
+from tocsin.standalone.runner.journal import ConnectionSettings
+from tocsin.standalone.runner.setup import Setup, add_setup_options
+from tocsin.standalone.runner.templates import CONFIG, KEY, UNIT, unit_allows_http
+
+
+def main(args: Sequence[str]) -> int:
+    """Move this host's crontabs, and return the exit status."""
+    options = _build_parser().parse_intermixed_args(args)
+    return run_command("adopt", lambda: _undo(options) if options.undo else _adopt(options))
+
+
+def _build_parser() -> argparse.ArgumentParser:
+    parser = argparse.ArgumentParser(
+        prog="tocsin runner adopt",
+        description="Move the lines of this host's crontabs to Tocsin. It shows them and asks "
+        "first. With --server or --token, it begins with 'tocsin runner setup'.",
+        allow_abbrev=False,
+    )
+    add = parser.add_argument
+    add(
+        "crontabs",
+        metavar="CRONTAB",
+        nargs="*",
+        help="A user's name, /etc/crontab, or the path of a file in /etc/cron.d. Default: all "
+        "that belong to no package.",
+    )
+    add("--undo", action="store_true", help="Give the moved lines back to cron.")
+    add("--yes", action="store_true", help="Do not ask.")
+    add(
+        "--notify-output",
+        metavar="CHANNEL",
+        action="append",
+        default=[],
+        help="Send what commands print to this channel, as cron's emails did.",
+    )
+    add(
+        "--set",
+        metavar="NAME=VALUE",
+        action="append",
+        type=_parse_assignment,
+        default=[],
+        help="Set a variable for the lines that move now.",
+    )
+    add_setup_options(parser)
+    return parser
+
+
+def _parse_assignment(text: str) -> tuple[str, str]:
+    name, equals, value = text.partition("=")
+    if not (name and equals):
+        raise argparse.ArgumentTypeError("must be NAME=VALUE, such as LANG=C.UTF-8")
+    return name, value
+
+
+def _adopt(options: argparse.Namespace) -> None:
+    if options.server or options.token or options.name:
+        Setup(options).run()
+    files = _lock_files()
+    load_variables(files.path)
+    allow_http = options.allow_http or unit_allows_http(Path(UNIT))
+    addresses = find_servers(options.server, files.config.servers, allow_http=allow_http)
+    server = Server(ConnectionSettings(addresses, "", KEY))
+    choices = {"variables": dict(options.set), "notify_output": options.notify_output}
+    plans = plan_adoption(options.crontabs, choices, files, server)
+    _print_plans(plans, moves="becomes the job {}", stays="stays in cron", runner=server.runner)
+    lines = [line for plan in plans for line in plan.moving]
+    if lines and not options.notify_output:
+        print("Output will be stored, not mailed. To send it, pass --notify-output CHANNEL.")
+    question = f"Move {_count(lines)} to Tocsin?" if lines else "Update the paused jobs?"
+    if changed := _approve(plans, files, None if options.yes else question):
+        starts_at = move_to_runner(changed, files, server)
+        for line in lines:
+            if line.failed:
+                _print_line(line, f"stays in cron: {line.obstacle}")
+        if moved := [line for line in lines if not line.failed]:
+            print(f"Tocsin runs {_count(moved)} from {_clock_time(starts_at)}, instead of cron.")
+            print(f"The commands are in {files.directory}/cron-*.toml.")
+            print("To go back: sudo tocsin runner adopt --undo")
+    _raise_if_any_failed(plans)
+
+
+def _undo(options: argparse.Namespace) -> None:
+    files = _lock_files()
+    plans = plan_undo(options.crontabs, files)
+    _print_plans(plans, moves="returns to cron", stays="stays as it is")
+    lines = [line for plan in plans for line in plan.moving]
+    question = f"Give {_count(lines)} back to cron? Later edits and pauses will not apply there."
+    if changed := _approve(plans, files, None if options.yes else question):
+        starts_at = move_to_cron(changed, files)
+        print(f"Cron runs {_count(lines)} again from {_clock_time(starts_at)}.")
+    _raise_if_any_failed(plans)
+
+
+def _raise_if_any_failed(plans: Sequence[CrontabPlan]) -> None:
+    if failed := [line for plan in plans for line in plan.lines if line.failed]:
+        raise Failed(f"{_count(failed)} could not be moved")
+
+
+def _lock_files() -> ConfigFiles:
+    """Read the runner's files, and keep other adoptions away until this process ends."""
+    if not Path(CONFIG).exists():
+        raise ConfigError("this host has no runner; pass --server URL --token TOKEN")
+    try:
+        fcntl.flock(os.open(Path(CONFIG).parent, os.O_RDONLY), fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        raise Failed("this command is already running; wait until it has ended") from None
+    files = ConfigFiles(Path(CONFIG))
+    files.reload()
+    for path, reason in files.errors.items():
+        raise ConfigError(f"{path}: {reason}")
+    return files
+
+
+def _approve(
+    plans: Sequence[CrontabPlan], files: ConfigFiles, question: str | None
+) -> list[CrontabPlan]:
+    """Ask the user and make the backup; return the plans that change something."""
+    changed = [plan for plan in plans if plan.staged or any(line.command for line in plan.lines)]
+    if not changed:
+        print("There is nothing to move.")
+        return []
+    reply = ""
+    with suppress(EOFError):
+        reply = input(f"{question} [y/N] ") if question else "yes"
+    if reply.strip().lower() not in {"y", "yes"}:
+        raise Failed("nothing was moved; reply y, or pass --yes")
+    print(f"Saved a backup in {back_up(changed, files)}", flush=True)
+    return changed
+
+
+def _print_plans(plans: Sequence[CrontabPlan], *, moves: str, stays: str, runner: str = "") -> None:
+    for plan in plans:
+        if plan.obstacle or plan.lines:
+            print(f"\n{_printable(str(plan.crontab))}")
+        if plan.obstacle:
+            _print_outcome(f"{stays}: {plan.obstacle}")
+        for line in plan.lines:
+            job = f"{runner}.{line.command}"
+            paused = f", and its job {job} is paused" if line.command else ""
+            outcome = f"{stays}{paused}: {line.obstacle}" if line.obstacle else moves.format(job)
+            _print_line(line, outcome)
+    print()
+
+
+def _print_line(line: Line, outcome: str) -> None:
+    print(f"{line.number:4}  {_printable(line.text)}")
+    _print_outcome(outcome)
+
+
+def _print_outcome(text: str) -> None:
+    lines = textwrap.wrap(_printable(text), 70, break_long_words=False, break_on_hyphens=False)
+    print("      -> " + "\n         ".join(lines))
+
+
+def _printable(text: str) -> str:
+    """Keep another user's crontab from controlling root's terminal."""
+    return "".join(char if char.isprintable() else "?" for char in " ".join(text.split()))
+
+
+def _count(lines: Sequence[Line]) -> str:
+    return f"{len(lines)} line{'s' * (len(lines) != 1)}"
+
+
+def _clock_time(seconds: int) -> str:
+    return time.strftime("%H:%M", time.localtime(seconds))

@@ -1,0 +1,123 @@
+"""``tocsin runner adopt`` leaves in cron what it cannot move, whatever goes wrong."""
+
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from tests.hosts.guide import (
+    MINUTELY,
+    TICK,
+    TIMEOUT,
+    job_statuses,
+    set_up_runner,
+    trigger,
+    wait_for_tick,
+    write_script,
+)
+from tests.support.process import wait_until
+
+
+@pytest.fixture(autouse=True)
+def _runner(host, server, authority):
+    set_up_runner(host, server, authority)
+    write_script(host, "tick", TICK)
+    host.run("crontab -", stdin=f"{MINUTELY}\n")
+
+
+def adopt(host, options="--yes", *, status=0, before=""):
+    done = host.run(f"{before} tocsin runner adopt {options}", check=False, timeout=TIMEOUT)
+    assert done.returncode == status, done.stdout
+    return " ".join(done.stdout.split())
+
+
+def all_files(host):
+    users = "crontab -l; crontab -l -u www-data"
+    files = "tail -n 99 /etc/crontab /etc/cron.d/*; stat -c %a%U /etc/cron.d/*"
+    return host.run(f"{users}; {files}; ls -A /etc/tocsin/runner.d").stdout
+
+
+def active_lines(host, command="crontab -l"):
+    return [line for line in host.run(command).stdout.splitlines() if not line.startswith("#")]
+
+
+def test_only_lines_that_behave_the_same_move_and_the_undo_restores_every_file(host, server):
+    staying = ["@reboot /opt/warm", "0 5 * * * /opt/report $OPTIONS", "0 6 * * * echo 'open"]
+    host.run("crontab -", stdin="\n".join([MINUTELY, *staying, ""]))
+    host.run("crontab -u www-data -", stdin="@daily whoami > /tmp/who\n")
+    host.write(
+        "/etc/cron.d/app", b"# caf\xe9\n0 1 * * * root /opt/prune\n0 2 * * * gone /opt/old\n"
+    )
+    host.write("/etc/cron.d/app.bak", "0 1 * * * root /opt/copy\n")
+    host.write("/etc/cron.d/open", "0 1 * * * root /opt/open\n", mode=0o666)
+    before = all_files(host)
+
+    shown = adopt(host, "", status=1)
+    assert "becomes the job db-1.prune" in shown
+    assert "stays in cron: this host has no user gone" in shown
+    assert (all_files(host), job_statuses(server)) == (before, {})
+
+    adopt(host)
+    moved = dict.fromkeys(["db-1.tick", "db-1.whoami", "db-1.prune"], "active")
+    assert job_statuses(server) == moved | {"db-1.report": "paused"}
+    assert active_lines(host) == staying
+    assert active_lines(host, "cat /etc/cron.d/app") == ["0 2 * * * gone /opt/old"]
+    assert (trigger(server, "db-1.whoami"), host.read("/tmp/who")) == ("succeeded", "www-data\n")
+
+    adopt(host, "root --yes --set OPTIONS=--full")
+    assert job_statuses(server) == moved | {"db-1.report": "active"}
+    assert "nothing to move" in adopt(host)
+
+    server.close()
+    adopt(host, "--undo --yes")
+    assert all_files(host) == before
+
+
+def test_a_line_stays_in_cron_if_its_job_is_refused_or_the_runner_is_stopped(host, server):
+    before = all_files(host)
+    assert "must be an existing channel" in adopt(host, "--yes --notify-output missing", status=1)
+    host.run("systemctl stop tocsin-runner")
+    assert "has not confirmed" in adopt(host, status=1)
+    assert (all_files(host), job_statuses(server)) == (before, {})
+
+
+def on_crontab_write(host, script):
+    """Run a script once, after the real program has installed a crontab."""
+    text = f'#!/bin/sh\n/usr/bin/crontab "$@" || exit\n[ "$3" = - ] || exit 0\nrm "$0"\n{script}\n'
+    host.write("/usr/local/bin/crontab", text, mode=0o755)
+
+
+def test_cron_keeps_a_line_if_the_server_hangs_during_the_handover(host, server):
+    on_crontab_write(host, "touch /written; while [ -e /written ]; do sleep 0.1; done")
+    with ThreadPoolExecutor() as pool:
+        adoption = pool.submit(adopt, host, status=1)
+        wait_until(lambda: host.exists("/written"), "the line is disabled", timeout=TIMEOUT)
+        server.process.send_signal(signal.SIGSTOP)
+        host.run("rm /written")
+        try:
+            assert "has not confirmed" in adoption.result()
+        finally:
+            server.process.send_signal(signal.SIGCONT)
+    assert set(wait_for_tick(host)) == {"cron"}
+
+
+def test_repeating_a_killed_adoption_completes_it(host, server):
+    on_crontab_write(host, "kill -9 $PPID")
+    adopt(host, "--yes || exit 9", status=9)
+    adopt(host)
+    assert (active_lines(host), job_statuses(server)) == ([], {"db-1.tick": "active"})
+
+
+def test_a_crontab_that_is_edited_during_the_question_is_not_overwritten(host):
+    edit = "(echo @reboot true; crontab -l) | crontab -"
+    reply = f"(until grep -qs y/N /shown; do sleep 0.1; done; {edit}; echo y) |"
+    adopt(host, "> /shown", before=reply, status=1)
+    assert "edited in the meantime" in host.read("/shown")
+    assert active_lines(host) == ["@reboot true", MINUTELY]
+
+
+def test_a_line_that_was_put_back_by_hand_gets_no_second_job(host, server):
+    adopt(host)
+    host.run("crontab /var/backups/tocsin/*/root.crontab")
+    assert "it runs twice" in adopt(host, status=1)
+    assert list(job_statuses(server)) == ["db-1.tick"]
