@@ -123,9 +123,6 @@ async def apply_random_files(store, seed):
             expected = set()
             for step, result in zip(plan["steps"], done["steps"], strict=True):
                 key = f"{step['kind']}/{step['name']}"
-                if step["action"] == "delete" and refused:
-                    assert result["result"] == "failed"
-                    continue
                 assert {name: value for name, value in result.items() if name != "result"} == step
                 if step["action"] in {"create", "update", "delete"}:
                     assert (key in before) == (step["action"] != "create")

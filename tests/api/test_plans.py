@@ -84,6 +84,16 @@ async def test_a_monitor_keeps_its_ping_id_while_a_step_is_refused(api):
     assert (await api.get(f"{API}/monitors/old"))["ping_url"].endswith(PING_IDS[0])
 
 
+async def test_a_plan_with_a_refused_step_protects_the_jobs_that_it_cannot_prune(api):
+    first, second = ORIGINS
+    file = {"credentials": [credential(first)], "jobs": [job("old", first)]}
+    await send(api.client, "apply", owner="o", **file)
+    file = {"credentials": [credential(second)], "jobs": [job("new", pool="missing")]}
+    refused = errors(await send(api.client, "plan", owner="o", prune=True, **file))
+    assert "nothing is deleted while a step is refused" in refused["job/old"]
+    assert "would break job old" in refused["credential/api"]
+
+
 async def test_a_second_import_cannot_take_the_origin_of_other_jobs(api):
     first, second = ORIGINS
     await send(api.client, "apply", credentials=[credential(first)], jobs=[job("one", first)])

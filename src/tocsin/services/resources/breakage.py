@@ -66,9 +66,7 @@ async def _remaining(
 ) -> AsyncIterator[Resource[Any]]:
     """Yield the resources of a kind as they are after the steps."""
     own = [step for step in steps if step.kind == handler.kind]
-    replaced = {
-        one.before.name for one in own if one.before and (one.is_change or not one.definition)
-    }
+    replaced = {step.before.name for step in own if step.before and step.is_change}
     async for resource in handler.all():
         if resource.name not in replaced:
             yield resource

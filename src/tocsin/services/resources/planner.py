@@ -68,7 +68,7 @@ class Planner:
         for step in (step for step in changes if step.action is StepAction.DELETE):
             with step.catching():
                 if failed:
-                    raise InvalidInput.of("prune", "nothing is deleted while a step is refused")
+                    raise _prune_error()
                 await self._handlers[step.kind].delete(step.name)
             failed = step.error is not None  # It may refer to later deletions.
         await ownership.save(self._services, self._scope, plan.steps)
@@ -97,10 +97,10 @@ class Planner:
                 continue
             await _draft_deletions(steps, drafted)
             # Last, so that a step which the plan refused is refused for the same reason.
-            unconfirmed = await self._find_unconfirmed(steps)
-            if not unconfirmed:
+            refusals = _find_blocked_deletions(steps) or await self._find_unconfirmed(steps)
+            if not refusals:
                 break
-            _refuse(steps, wanted, unconfirmed)
+            _refuse(steps, wanted, refusals)
         return Plan(
             steps=steps,
             obsolete=len(obsolete),
@@ -241,8 +241,19 @@ async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> Non
             step.action, step.differences, step.warning = StepAction.REFUSE, (), None
 
 
+def _find_blocked_deletions(steps: Sequence[Step[Any]]) -> Mapping[Step[Any], TocsinError]:
+    """Return an error for every deletion, if any is still planned although a step is refused."""
+    if not {StepAction.DELETE, StepAction.REFUSE} <= {step.action for step in steps}:
+        return {}
+    return {step: step.error or _prune_error() for step in steps if step.definition is None}
+
+
 def _needs_new_draft(refused: Iterable[Step[Any]]) -> bool:
     return any(step.definition and step.is_change for step in refused)
+
+
+def _prune_error() -> InvalidInput:
+    return InvalidInput.of("prune", "nothing is deleted while a step is refused")
 
 
 def _ping_id_error() -> InvalidInput:
