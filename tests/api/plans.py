@@ -22,6 +22,11 @@ OAUTH = {
 }
 
 
+def job(name, origin=None, **fields):
+    target = {"url": origin, "credential": "api"} if origin else {"log": "x"}
+    return {"name": name, "schedule": YEARLY, "target": target, **fields}
+
+
 async def send(client, route, *, status=200, owner=None, prune=False, options=(), **resources):
     body = {"resources": resources, "owner": owner, "prune": prune, **dict(options)}
     response = await client.post(f"{API}/{route}", json=body)

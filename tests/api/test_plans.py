@@ -13,9 +13,9 @@ from tests.api.plans import (
     PING_IDS,
     SLACK,
     WEBHOOK,
-    YEARLY,
     apply_random_files,
     errors,
+    job,
     send,
     state,
 )
@@ -24,11 +24,6 @@ from tests.support.stores import InMemory
 from tocsin.domain.resources import CONFIGURATION_KINDS, plural
 from tocsin.services.common.documents import DocumentService
 from tocsin.services.resources.planner import Planner
-
-
-def job(name, origin=None, **fields):
-    target = {"url": origin, "credential": "api"} if origin else {"log": "x"}
-    return {"name": name, "schedule": YEARLY, "target": target, **fields}
 
 
 def credential(*origins):

@@ -102,6 +102,44 @@ class ChannelHandler(DocumentHandler):
             await super().save([step])
 
 
+class PoolHandler(DocumentHandler):
+    """Also handles a pool's pause, which is stored apart from its definition."""
+
+    _paused: Collection[str] = ()
+    """The names of the pools that were paused when they were last listed."""
+
+    @property
+    @override
+    def read_only(self) -> Collection[str]:
+        return {*super().read_only, "status"}
+
+    @override
+    async def all(self) -> AsyncIterator[Resource[Document]]:
+        usage = await self._services.pools.usage(self._scope.namespace)
+        self._paused = {name for name in usage if usage[name].paused}
+        async for resource in super().all():
+            yield resource
+
+    @override
+    async def save(self, steps: Sequence[Step[Document]]) -> None:
+        async for step in cooperatively(steps):
+            await super().save([step])
+            if step.paused and not step.before and not step.error:
+                with step.catching():
+                    await self._services.pools.with_scope(self._scope).pause(step.name)
+
+    @override
+    def export(self, stored: Document) -> dict[str, Any]:
+        status = {"status": "paused"} if stored.name in self._paused else {}
+        return status | super().export(stored)
+
+    @override
+    def warning(self, step: Step[Document]) -> str | None:
+        if step.paused and step.before and step.name not in self._paused:
+            return "is not paused: `status` applies only on creation; see 'tocsin pools pause'"
+        return None
+
+
 def document_resource(document: Document) -> Resource[Document]:
     """Wrap a document."""
     created = format_instant(document.created_at)

@@ -112,6 +112,9 @@ class DraftStore:
         """Delete a document; return whether it existed."""
         return (await self._documents_of(kind)).pop(name, None) is not None
 
+    async def set_pool_paused(self, _namespace: str, _name: str, **_: object) -> None:
+        """Do nothing, because no later step depends on a pool's pause."""
+
     # --- secrets
 
     async def list_secrets(self) -> Sequence[StoredSecret]:

@@ -1,15 +1,19 @@
 """The definitions of a namespace's resources, as a file that can be applied."""
 
-from dataclasses import dataclass, field
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
-from tocsin.domain.resources import SECRET, plural
+from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.resources import JOB, SECRET, plural
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import Services
 from tocsin.services.resources.handlers import make_handlers
 from tocsin.services.resources.ownership import Ownership
+from tocsin.services.resources.steps import Handler, cooperatively
 
 
 @dataclass(kw_only=True, slots=True)
@@ -35,7 +39,10 @@ async def export_resources(
     export = Export()
     owners: set[str | None] = set()
     secrets: set[str] = set()
-    for kind, handler in make_handlers(services, scope).items():
+    ended: dict[tuple[str, str], dict[str, str]] = {}
+    children: list[tuple[Job, dict[str, Any]]] = []
+    handlers = make_handlers(services, scope)
+    for kind, handler in handlers.items():
         async for resource in handler.all():
             own = ownership.other_owners(kind, resource.name, resource)
             reason = handler.left_out(resource.stored, now)
@@ -44,17 +51,58 @@ async def export_resources(
             owners.update(own or [None])
             if reason is not None:
                 export.left_out.append({"kind": kind, "name": resource.name, "reason": reason})
+                if handler.can_prune(resource.stored):  # Otherwise a runner creates it elsewhere.
+                    ended[kind, resource.name] = export.left_out[-1]
                 continue
-            definition = {"name": resource.name, **_without_nulls(handler.export(resource.stored))}
+            definition = _define(handler, resource.name, resource.stored)
             export.resources.setdefault(plural(kind), []).append(definition)
+            if kind == JOB and resource.stored.spec.after:
+                children.append((resource.stored, definition))
             secrets.update(
                 one.name for one in handler.references(resource.stored) if one.kind == SECRET
             )
+    await _detach_children(handlers[JOB], children, ended)
     exported = {one["name"] for one in export.resources.get(plural(SECRET), ())}
     export.secrets = sorted(secrets - exported)
     export.owners = sorted(filter(None, owners))
     export.owner = owner or (owners.pop() if len(owners) == 1 else None)
     return export
+
+
+async def _detach_children(
+    handler: Handler[Job],
+    children: Sequence[tuple[Job, dict[str, Any]]],
+    ended: Mapping[tuple[str, str], dict[str, str]],
+) -> None:
+    """Remove ended parents from their children's definitions, which another server would refuse.
+
+    The children are paused, because they would no longer wait. Each parent's note names them.
+    """
+    detached: dict[tuple[str, str], list[str]] = defaultdict(list)
+    async for job, definition in cooperatively(children):
+        spec = job.spec
+        lost = [parent for parent in spec.after if (parent.kind, parent.name) in ended]
+        if not lost:
+            continue
+        for parent in lost:
+            detached[parent.kind, parent.name].append(job.name)
+        after = tuple(parent for parent in spec.after if parent not in lost)
+        spec = replace(
+            spec,
+            after=after,
+            wait=spec.wait if after else None,
+            inherits_schedule=spec.inherits_schedule and spec.after[0] not in lost,
+        )
+        definition.clear()
+        definition.update(
+            _define(handler, job.name, replace(job, spec=spec, status=JobStatus.PAUSED))
+        )
+    for key, names in detached.items():
+        ended[key]["reason"] += f"; exported as paused, without this parent: {', '.join(names)}"
+
+
+def _define(handler: Handler[Any], name: str, stored: Any) -> dict[str, Any]:
+    return {"name": name, **_without_nulls(handler.export(stored))}
 
 
 def _without_nulls(definition: dict[str, Any]) -> dict[str, Any]:

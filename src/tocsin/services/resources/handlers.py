@@ -6,7 +6,12 @@ from typing import Any, TypeAlias
 from tocsin.domain.resources import JOB, KINDS, MONITOR, SECRET, DocumentKind
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import Services
-from tocsin.services.resources.configuration import ChannelHandler, DocumentHandler, SecretHandler
+from tocsin.services.resources.configuration import (
+    ChannelHandler,
+    DocumentHandler,
+    PoolHandler,
+    SecretHandler,
+)
 from tocsin.services.resources.steps import Handler
 from tocsin.services.resources.subjects import JobHandler, MonitorHandler
 
@@ -15,6 +20,7 @@ Handlers: TypeAlias = Mapping[str, Handler[Any]]
 _SPECIAL: Mapping[str, type[Handler[Any]]] = {
     SECRET: SecretHandler,
     DocumentKind.CHANNEL: ChannelHandler,
+    DocumentKind.POOL: PoolHandler,
     MONITOR: MonitorHandler,
     JOB: JobHandler,
 }
