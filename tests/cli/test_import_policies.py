@@ -90,7 +90,6 @@ def test_dkron_defaults(convert):
             http | {"retries": 2},
             http | {"name": "ab", "schedule": "TZ=Asia/Tokyo 0 ~ ~ ~ ~ *"},  # 97 + 98 = 195
             dkron("shell", shell="true", env="A=1,B=2", timeout="20s", command=f"curl {URL}/$A/$B"),
-            http | {"name": "child", "schedule": "", "parent_job": "bill"},
         ]
     )
     plain, hashed, shell = result.jobs
@@ -98,7 +97,6 @@ def test_dkron_defaults(convert):
     assert "5xx" not in plain["retry"]["on"]
     assert hashed["schedule"] == {"cron": "15 3 28 4 *", "timezone": "Asia/Tokyo"}
     assert shell["target"] == {"url": f"{URL}/1/2", "method": "GET", "timeout": "20s"}
-    assert "child: parent_job: it runs after 'bill'" in result.text
 
 
 @pytest.mark.parametrize(

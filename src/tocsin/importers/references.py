@@ -71,6 +71,11 @@ def format_placeholders(text: str) -> str:
     return PLACEHOLDER.sub(r"\1", text).replace(COMPUTED, "…")
 
 
+def excerpt(text: str, length: int = 60) -> str:
+    """Return the start of a text for a message. Cutting it directly could split a placeholder."""
+    return format_placeholders(text)[:length]
+
+
 def explain_import_error(reason: str) -> str:
     """Format an import error, adding advice on how to set any unresolved variables it names."""
     names = _find_names(reason)

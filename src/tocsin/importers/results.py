@@ -43,6 +43,8 @@ class ImportCollector:
         self.credentials = CredentialSet(options, self.secrets)
         self.entries: list[ImportedEntry | SkippedEntry] = []
         self.warnings: list[str] = []
+        self.parents: dict[int, int] = {}
+        """For each job with ``after``: its position in ``entries``, and that of its parent."""
         self._runner = list(options.runner) or [slugify(options.hostname)]
         self._bearer_origin = _get_url_origin(options.base) if options.base else None
         self._output_length = 0
@@ -178,8 +180,17 @@ class ImportCollector:
     def assign_names(self) -> None:
         """Give the entries their final names, once all are collected."""
         self.credentials.assign_names()
-        imported = [one for one in self.entries if isinstance(one, ImportedEntry)]
-        named, warnings = name_entries(imported, self.options)
+        imported = {
+            position: entry
+            for position, entry in enumerate(self.entries)
+            if isinstance(entry, ImportedEntry)
+        }
+        named, warnings = name_entries(list(imported.values()), self.options)
+        final = dict(zip(imported, named, strict=True))
+        for child, parent in self.parents.items():
+            name = final[parent].definition["name"]
+            is_job = final[parent].kind == "jobs"
+            final[child].definition["after"] = [name if is_job else {"monitor": name}]
         self.entries = [*named, *(one for one in self.entries if isinstance(one, SkippedEntry))]
         self.warnings = list(dict.fromkeys([*self.warnings, *warnings]))
 

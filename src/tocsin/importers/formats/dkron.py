@@ -3,11 +3,12 @@
 import json
 import re
 import shlex
+from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 from tocsin.importers.commands.systemd import DEFAULT_PATH
-from tocsin.importers.entries import NAME_MARKER
+from tocsin.importers.entries import NAME_MARKER, ImportedEntry
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.fields import (
     as_mapping,
@@ -41,42 +42,90 @@ _HASH_RANGES = (range(60), range(60), range(24), range(1, 29), range(1, 13), ran
 """The range of each cron field, from which Dkron's ``~`` picks a value by the job's name."""
 
 
+class _Parent(NamedTuple):
+    """The imported job or monitor that a ``parent_job`` names."""
+
+    position: int
+    entry: ImportedEntry
+    schedule: dict[str, str]
+    """The schedule of the first job in its chain."""
+
+
 def read_dkron(documents: Iterable[Any], collector: ImportCollector) -> None:
-    """Import Dkron jobs."""
+    """Import Dkron jobs, each after its ``parent_job``."""
     collector.field_names = FIELD_NAMES
+    children: dict[str, list[tuple[str, Any]]] = defaultdict(list)
     for number, job in enumerate(flatten_documents(documents), 1):
-        name = str((job.get("name") if isinstance(job, dict) else None) or f"job {number}")
-        with collector.skip_on_error(name):
-            _import_job(as_mapping(job), name, collector)
+        fields = job if isinstance(job, dict) else {}
+        name = str(fields.get("name") or f"job {number}")
+        children[str(fields.get("parent_job") or "")].append((name, job))
+    parents: deque[tuple[str, _Parent | None]] = deque([("", None)])
+    while parents:
+        parent_name, parent = parents.popleft()
+        for name, job in children.pop(parent_name, ()):
+            with collector.skip_on_error(name):
+                _import_job(as_mapping(job), name, parent, collector)
+            position, entry = len(collector.entries) - 1, collector.entries[-1]
+            if isinstance(entry, ImportedEntry):
+                schedule = parent.schedule if parent else entry.definition["schedule"]
+                parents.append((name, _Parent(position, entry, schedule)))
+            if parent and isinstance(entry, ImportedEntry) and entry.kind == "jobs":
+                collector.parents[position] = parent.position
+            elif parent and parent.entry.kind == "jobs":
+                collector.warnings.append(
+                    f"{name} stays in Dkron, and stops running when you disable {parent_name} there"
+                )
+    for parent_name, orphans in children.items():
+        for name, _ in orphans:
+            reason = "which is not in this file or is not imported"
+            collector.skip(name, f"parent_job: it runs after {parent_name!r}, {reason}")
 
 
-def _import_job(job: Mapping[str, Any], name: str, collector: ImportCollector) -> None:
-    if job.get("parent_job"):
-        raise Untranslatable(f"parent_job: it runs after {job['parent_job']!r}, not on a schedule")
+def _find_pause_reason(job: Mapping[str, Any], parent: _Parent | None) -> str:
+    if parent and "status" in parent.entry.definition:
+        return f"its parent {parent.entry.location} is paused"
+    if parent and _read_start_and_end(job):
+        return "it follows its parent's schedule, without its own starts_at and expires_at"
+    return ""
+
+
+def _import_job(
+    job: Mapping[str, Any], name: str, parent: _Parent | None, collector: ImportCollector
+) -> None:
     timezone = get_text(job, "timezone") or collector.options.zone or "UTC"
     common: dict[str, Any] = {
         "description": get_text(job, "displayname"),
         "status": "paused" if get_boolean(job, "disabled") else None,
-        "schedule": _convert_schedule(get_text(job, "schedule"), name, timezone)
+        # Dkron ignores the schedule of a job that has a parent.
+        "schedule": {}
+        if parent
+        else _convert_schedule(get_text(job, "schedule"), name, timezone)
         | _read_start_and_end(job),
     }
+    after = parent and [parent.entry.definition["name"]]
+    inherited_pause = _find_pause_reason(job, parent)
     config = get_mapping(job, "executor_config")
     retries = get_integer(job, "retries", 0)
     overlap = get_choice(job, "concurrency", {"allow": None, "forbid": "skip"})
     metadata = get_mapping(job, "metadata")
     executor = get_text(job, "executor").strip().lower()
 
-    def add_job(call: HttpCall, **extra: Any) -> None:
+    def add_job(call: HttpCall, pause_reason: str = "") -> None:
         comments, fields = call.with_scheduler_retries(retries).to_job(common["schedule"])
         fields |= {"overlap": overlap or call.overlap, "metadata": metadata}
         collector.add_job(
-            name, name, *comments, secret_scope=call.env_files, **(common | fields), **extra
+            name,
+            name,
+            *comments,
+            secret_scope=call.env_files,
+            pause_reason=pause_reason or inherited_pause,
+            after=after,
+            **(common | fields),
         )
 
     if executor == "http":
         add_job(
             _convert_http_executor(config),
-            success=get_text(config, "expectCode").replace(",", " ").split(),
             pause_reason="it needs a client certificate, which a job cannot send"
             if config.get("tlsCertificateFile")
             else "",
@@ -98,7 +147,8 @@ def _import_job(job: Mapping[str, Any], name: str, collector: ImportCollector) -
             "it does not inherit the Dkron agent's user, variables or directory",
             f"mem_limit is not applied: {config['mem_limit']}" if config.get("mem_limit") else "",
             per_host=False,
-            pause_reason=pause_reason,
+            pause_reason=pause_reason or inherited_pause,
+            after=after,
             **common,
             target=selection | {"timeout": None if timeout in {"0", "0s"} else timeout},
             retry={"max_attempts": min(retries + 1, 100)}
@@ -115,12 +165,16 @@ def _import_job(job: Mapping[str, Any], name: str, collector: ImportCollector) -
         reason = explain_monitor_fallback(error)
     if get_boolean(config, "shell"):
         command = f"sh -c {shlex.quote(command)}"
+    if parent:
+        common["schedule"] = parent.schedule | _read_start_and_end(job)
+        common["status"] = parent.entry.definition.get("status", common["status"])
     collector.add_monitor(
         name,
         name,
         reason,
         f"it stays in Dkron; change its command to: tocsin exec --monitor {NAME_MARKER} -- "
         f"{command}",
+        "`grace` must cover the jobs that run before it" if parent else "",
         **common,
         longest_run=None if timeout in {"0", "0s"} else timeout,
     )
@@ -226,6 +280,7 @@ def _convert_http_executor(config: Mapping[str, Any]) -> HttpCall:
     return HttpCall(
         target=target,
         retry={"max_attempts": 1},
+        success=get_text(config, "expectCode").replace(",", " ").split(),
         fails_on=ANY_FAILURE if config.get("expectCode") else NETWORK_ERRORS,
         comments=tuple(comments),
     )

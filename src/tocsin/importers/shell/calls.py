@@ -8,8 +8,11 @@ from urllib.parse import unquote
 
 from tocsin.domain.duration import parse_duration
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.references import format_placeholders, require_resolved
+from tocsin.importers.references import COMPUTED, format_placeholders, require_resolved
 from tocsin.importers.targets import MAX_TIMEOUT
+
+STATUS = "%{http_code}"
+"""Stands for the response's status in a command's output."""
 
 _DISCARDED = re.compile(r"-|/dev/(?:null|stdout|stderr|console|fd/\d)|/proc/\w+/fd/\d")
 _LOG_FILE = re.compile(
@@ -27,6 +30,10 @@ class HttpCall:
     """The retry policy that the command's own options, such as ``--retry``, define."""
     fails_on: list[str]
     """The errors that give the command a non-zero exit status."""
+    success: list[str] | None = None
+    """The statuses that the script accepts, if it tests them."""
+    output: str = COMPUTED
+    """What the command prints, with ``STATUS``, and with ``COMPUTED`` for all that is unknown."""
     comments: tuple[str, ...] = ()
     overlap: str | None = None
     env_files: tuple[str, ...] = ()
@@ -90,6 +97,7 @@ class HttpCall:
             "target": self.target,
             "retry": self.retry,
             "overlap": self.overlap,
+            "success": self.success,
         }
 
 

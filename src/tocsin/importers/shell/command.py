@@ -1,5 +1,6 @@
 """Recognize scripts whose only effect, apart from logging, is one HTTP request."""
 
+import json
 import posixpath
 import re
 from collections import ChainMap
@@ -7,12 +8,22 @@ from collections.abc import Mapping, MutableMapping, Sequence
 from dataclasses import replace
 from typing import cast
 
+from typing_extensions import override
+
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.names import basename
-from tocsin.importers.references import COMPUTED, format_placeholders, naming_all_missing
-from tocsin.importers.shell.calls import HttpCall, check_output_files
+from tocsin.importers.references import COMPUTED, PLACEHOLDER, naming_all_missing, require_resolved
+from tocsin.importers.shell.calls import HttpCall
+from tocsin.importers.shell.conditions import evaluate_test, is_test
 from tocsin.importers.shell.curl import read_curl
-from tocsin.importers.shell.parser import Command, WordExpander, parse_script
+from tocsin.importers.shell.flow import Flow, ScriptExit, Statement, iter_commands, parse_statements
+from tocsin.importers.shell.parser import ASSIGNMENT, Command, WordExpander, parse_script
+from tocsin.importers.shell.response import (
+    LOGGING,
+    ResponseHandling,
+    check_redirects,
+    unsupported_command_error,
+)
 from tocsin.importers.shell.wget import read_wget
 
 MAX_WRAPPERS = 20
@@ -34,9 +45,7 @@ _WRAPPERS = {
 
 _READERS = {"curl": read_curl, "wget": read_wget}
 _MENTIONS_CLIENT = re.compile(r"\b(?:curl|wget)\b", re.IGNORECASE)
-_ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)=(.*)", re.DOTALL | re.ASCII)
-_LOGGING = frozenset({":", "true", "echo", "printf", "date", "logger"})
-_FILTERS = frozenset({"cat", "head", "tail", "jq", "logger", "tee", "ts"})
+_CAPTURE = re.compile(r'([A-Za-z_]\w*)=("?)\$\(([^()]*)\)\2', re.ASCII)
 _INSTALL_CLIENT = re.compile(
     r"(?:apk|apt-get|apt)(?: -\S+)* (?:update|add|install)"
     r"(?: (?:-\S+|curl|wget|jq|ca-certificates))*"
@@ -45,16 +54,22 @@ _PROXY_VARIABLES = ("http_proxy", "https_proxy", "HTTPS_PROXY", "all_proxy", "AL
 
 
 def parse_script_call(
-    text: str, environment: Mapping[str, str], *, shell_options: str = "", depth: int = 0
+    text: str,
+    environment: Mapping[str, str],
+    *,
+    shell_options: str = "",
+    keeps_files: bool = True,
+    depth: int = 0,
 ) -> HttpCall | None:
     """Return the request that a script makes, or ``None`` if it runs neither curl nor wget.
 
+    ``keeps_files`` is false on a machine that is discarded after the run.
     Raises ``Untranslatable`` if a job cannot replace the script.
     """
+    interpreter = _ScriptInterpreter(environment, depth, keeps_files=keeps_files)
+    interpreter.set_options(shell_options.split())
     try:
-        return _ScriptInterpreter(environment, shell_options, depth).find_http_call(
-            parse_script(text)
-        )
+        return interpreter.find_http_call(parse_statements(parse_script(text)))
     except Untranslatable:
         if _MENTIONS_CLIENT.search(text):
             raise
@@ -70,7 +85,7 @@ def is_only_logging(text: str) -> bool:
         words = [list(map(expander.expand, command.words)) for command in commands]
     except Untranslatable:
         return False
-    return not any(one.redirects for one in commands) and all(one[0] in _LOGGING for one in words)
+    return not any(one.redirects for one in commands) and all(one[0] in LOGGING for one in words)
 
 
 def parse_argv_call(
@@ -120,7 +135,7 @@ def _parse_wrapped_command(
         wrapped.insert(0, "sh")
     call = parse_argv_call(wrapped, environment, depth)
     if call is None and any(map(_MENTIONS_CLIENT.search, wrapped)):
-        raise _unsupported_command_error(wrapped[0])
+        raise unsupported_command_error(wrapped[0])
     if call is not None and program == "flock":
         options = " ".join(own[:-1])
         skips = re.search(r"(?<!\S)(?:-[a-z]*n|--nb|--non)", options)
@@ -136,10 +151,20 @@ def _parse_wrapped_command(
     return call
 
 
-class _ScriptInterpreter:
+def _discard_download(words: list[str]) -> list[str]:
+    """Return a command in which curl writes its response to no file."""
+    if words[:1] != ["curl"]:
+        return words
+    return [
+        "/dev/null" if option in {"-o", "--output"} and word not in {"-", "/dev/stdout"} else word
+        for option, word in zip(["", *words], words, strict=False)
+    ]
+
+
+class _ScriptInterpreter(Flow):
     """Extracts the HTTP request from a shell script that otherwise only does setup and logging."""
 
-    def __init__(self, environment: Mapping[str, str], shell_options: str, depth: int) -> None:
+    def __init__(self, environment: Mapping[str, str], depth: int, *, keeps_files: bool) -> None:
         # A ChainMap writes only to its first mapping.
         self._exported = ChainMap({}, cast("MutableMapping[str, str]", environment))
         self._variables = self._exported.new_child()
@@ -149,39 +174,108 @@ class _ScriptInterpreter:
         self._delay = ""
         self._directory = ""
         self._env_files: list[str] = []
-        self._errexit = self._pipefail = False
-        self._set_options(shell_options.split())
+        self._keeps_files = keeps_files
+        self._assumed_set: set[str] = set()
+        """The placeholders of the unresolved variables that guards have tested."""
 
-    def find_http_call(self, commands: list[Command]) -> HttpCall | None:
-        for index, command in enumerate(commands):
-            if command.operator not in {";", "&&"}:
-                raise Untranslatable(f"it has '{command.operator}' before the request")
-            if self._apply_assignments(command):
-                continue
-            words = self._expand_command(command)
-            if call := parse_argv_call(words, self._exported, self._depth):
-                rest = commands[index + 1 :]
-                for later in rest:
-                    self._require_only_logging(later)
-                if words[0] != "exec" and not self._propagates_failure(rest):
-                    call = replace(call, fails_on=[])
-                delay = " ".join(filter(None, [self._delay, call.delay]))
-                return replace(
-                    call, delay=delay, env_files=(*self._env_files, *call.env_files)
-                ).with_comments(*self._comments)
-            self._apply_setup_command(words)
+    def find_http_call(self, statements: list[Statement]) -> HttpCall | None:
+        index = 0
+        while index < len(statements):
+            statement, start = statements[index], index
+            index += 1
+            if statement.operator not in {";", "&&"} or statement.negated:
+                operator = "!" if statement.negated else statement.operator
+                raise Untranslatable(f"it has '{operator}' before the request")
+            if statement.body or is_test(statement.pipeline[0]):
+                while index < len(statements) and statements[index].operator != ";":
+                    index += 1
+                self._pass_guard(statements[start:index])
+            elif call := self._read_request(statements, start):
+                return self._add_setup(call)
+            else:
+                for command in statement.pipeline:
+                    self._apply_setup(command)
         return None
 
-    def _expand_command(self, command: Command) -> list[str]:
-        for operator, file in command.redirects:
-            name = self._expander.expand(file)
-            self._comments += check_output_files([name], errors_only=operator[0] == "2")
-        return [field for word in command.words for field in self._expander.expand_and_split(word)]
+    def _read_request(self, statements: list[Statement], index: int) -> HttpCall | None:
+        """If a statement makes a request, return that as the rest of the script judges it."""
+        command, variable, fallback = self._split_capture(statements[index].pipeline[0])
+        if not command.words or command.words[0] == "export" or ASSIGNMENT.match(command.words[0]):
+            return None
+        words = self._expander.expand_all(command.words)
+        if not self._keeps_files:
+            words = _discard_download(words)
+        call = parse_argv_call(words, self._exported, self._depth)
+        if call is None:
+            return None
+        self._comments += check_redirects(command, self._expander)
+        if any(operator[0] != "2" for operator, _ in command.redirects):
+            call = replace(call, output=COMPUTED)
+        handling = ResponseHandling(statements[index:], self, self._variables)
+        handled = handling.apply(call, variable, fallback)
+        return call if words[0] == "exec" and not variable else handled
+
+    def _split_capture(self, command: Command) -> tuple[Command, str, str | None]:
+        """Split ``name=$(command || echo fallback)``; any other command is returned as it is."""
+        found = _CAPTURE.fullmatch(" ".join(command.words))
+        if found and not command.redirects and _MENTIONS_CLIENT.search(found[3]):
+            match parse_script(found[3]):
+                case [inner]:
+                    return inner, found[1], None
+                case [inner, Command("||", ["true"], [])]:
+                    return inner, found[1], ""
+                case [inner, Command("||", ["echo", text], [])]:
+                    return inner, found[1], self._expander.expand(text)
+        return command, "", None
+
+    def _add_setup(self, call: HttpCall) -> HttpCall:
+        # A variable that the request does not need may be a switch that is off.
+        sent = json.dumps(call.target, ensure_ascii=False)
+        require_resolved(
+            "".join(sorted(name for name in self._assumed_set if name not in sent)), "a test"
+        )
+        return replace(
+            call,
+            output=COMPUTED,
+            delay=" ".join(filter(None, [self._delay, call.delay])),
+            env_files=(*self._env_files, *call.env_files),
+        ).with_comments(*self._comments)
+
+    def _pass_guard(self, statements: list[Statement]) -> None:
+        """Follow a test before the request, such as one that exits if a token is missing."""
+        for command in iter_commands(statements):
+            self._comments += check_redirects(command, self._expander)
+            if _MENTIONS_CLIENT.search("".join(command.words[:1])):
+                raise Untranslatable("its request is conditional or in a block")
+        self.succeeded = True
+        try:
+            self.run(statements)
+        except ScriptExit:
+            require_resolved("".join(sorted(self._assumed_set)), "a test")
+            raise Untranslatable("it ends before its request") from None
+
+    @override
+    def execute(self, command: Command) -> bool:
+        if is_test(command):
+            text = "".join(self._expander.expand_all(command.words))
+            self._assumed_set.update(found[0] for found in PLACEHOLDER.finditer(text))
+            return evaluate_test(command, self._expander)
+        if command.words[:1] == ["exit"]:
+            raise ScriptExit(succeeded=False)
+        self._apply_setup(command)
+        return True
+
+    def _apply_setup(self, command: Command) -> None:
+        if command.operator == "|":
+            raise Untranslatable("it has '|' before the request")
+        if not self._apply_assignments(command):
+            self._comments += check_redirects(command, self._expander)
+            self._apply_setup_command(self._expander.expand_all(command.words))
 
     def _apply_assignments(self, command: Command) -> bool:
         """If a command only assigns shell variables, record them and return true."""
         export = command.words[:1] == ["export"]
-        matches = [_ASSIGNMENT.fullmatch(word) for word in command.words[export:]]
+        matches = [ASSIGNMENT.fullmatch(word) for word in command.words[export:]]
         if command.redirects or not all(match and match[1] != "IFS" for match in matches):
             return False
         for match in filter(None, matches):
@@ -191,15 +285,6 @@ class _ScriptInterpreter:
                 self._exported[name] = self._variables[name]
         return True
 
-    def _set_options(self, options: list[str]) -> None:
-        for previous, option in zip(["", *options], options, strict=False):
-            if option == "pipefail":
-                self._pipefail = previous.startswith("-")
-            elif option == "errexit":
-                self._errexit = previous.startswith("-")
-            elif option.startswith(("-", "+")) and "e" in option:
-                self._errexit = option[0] == "-"
-
     def _apply_setup_command(self, words: list[str]) -> None:
         """Interpret a setup command before the request, such as ``cd``, ``set`` or ``sleep``.
 
@@ -207,7 +292,7 @@ class _ScriptInterpreter:
         """
         program, arguments = basename(words[0]) if words else ":", " ".join(words[1:])
         if program == "set":
-            self._set_options(words[1:])
+            self.set_options(words[1:])
         elif program == "sleep":
             self._delay = f"{self._delay} {arguments}".strip()
         elif program in {".", "source"} and re.search(r"\benv|profile", basename(arguments)):
@@ -215,60 +300,5 @@ class _ScriptInterpreter:
             self._comments.append(f"{arguments} was not read; check that it only sets variables")
         elif program == "cd":
             self._directory = arguments
-        elif program not in _LOGGING and not _INSTALL_CLIENT.fullmatch(" ".join(words)):
-            raise _unsupported_command_error(words[0])
-
-    def _require_only_logging(self, command: Command) -> None:
-        """Raise ``Untranslatable`` unless a command after the request only logs or exits."""
-        if command.operator == "&":
-            raise Untranslatable(
-                "an unquoted '&' ends the command; quote the URL if it is part of it"
-            )
-        words = self._expand_command(command)
-        first, *arguments = words[words[:1] == ["{"] :] or [":"]
-        program = basename(first)
-        allowed = _FILTERS if command.operator == "|" else {*_LOGGING, "exit", "false", "}"}
-        if program not in allowed:
-            raise _unsupported_command_error(first)
-        if program == "jq" and any(re.match(r"-\w*e|--exit", word) for word in arguments):
-            raise Untranslatable("it checks the response with jq")
-        if program == "tee":
-            self._comments += check_output_files(
-                word for word in arguments if not word.startswith("-")
-            )
-        elif program in {"echo", "printf", "logger"}:
-            self._comments.append(
-                f"'{program}' is dropped; Tocsin records each result and alerts on failures"
-            )
-
-    def _propagates_failure(self, commands: list[Command]) -> bool:
-        """Return whether the script exits with an error when its HTTP request fails."""
-        failed, ran, skipped_groups = True, True, 0
-        for command in commands:
-            words = command.words or [":"]
-            if skipped_groups:
-                skipped_groups += (words[0] == "{") - (words[0] == "}")
-                continue
-            if command.operator == "|":
-                failed = failed and (self._pipefail or not ran)
-                continue
-            if command.operator == ";" and failed and ran and self._errexit:
-                return True
-            ran = command.operator == ";" or failed == (command.operator == "||")
-            if words[0] == "{":
-                skipped_groups, words = int(not ran), words[1:]
-            if not words:
-                ran = False  # the group's first command is on the next line
-            elif ran and words[0] == "exit":
-                return failed if words[1:] in ([], ["$?"]) else words[1] != "0"
-            elif ran and words[0] != "}":
-                failed = basename(words[0]) == "false"
-        return failed
-
-
-def _unsupported_command_error(program: str) -> Untranslatable:
-    if basename(program) in _READERS:
-        return Untranslatable("it makes more than one request")
-    if assignment := _ASSIGNMENT.fullmatch(program):
-        return Untranslatable(f"it sets {assignment[1]} for a command")
-    return Untranslatable(f"it also runs '{basename(format_placeholders(program))[:60]}'")
+        elif program not in LOGGING and not _INSTALL_CLIENT.fullmatch(" ".join(words)):
+            raise unsupported_command_error(words[0])

@@ -6,8 +6,8 @@ from typing import Any
 from urllib.parse import quote_plus
 
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.references import encode_url_part, require_resolved
-from tocsin.importers.shell.calls import HttpCall, check_output_files, extract_single_url
+from tocsin.importers.references import COMPUTED, encode_url_part, require_resolved
+from tocsin.importers.shell.calls import STATUS, HttpCall, check_output_files, extract_single_url
 from tocsin.importers.shell.options import ParsedOptions, option_aliases
 from tocsin.importers.targets import ALWAYS_VERIFIED, MAX_TIMEOUT, NETWORK_ERRORS
 
@@ -120,8 +120,16 @@ def read_curl(words: Sequence[str]) -> HttpCall:
         target=target,
         retry=_convert_retry_options(options),
         fails_on=NETWORK_ERRORS + (["4xx", "5xx"] if _fails_on_status(options) else []),
+        output=_describe_output(options),
         comments=tuple(comments),
     )
+
+
+def _describe_output(options: ParsedOptions) -> str:
+    files = {options.get_last("output") or "-", options.get_last("dump-header")}
+    text = (options.get_last("write-out") or "").replace("%{response_code}", STATUS)
+    text = re.sub(r"%(?!\{http_code\})|\\.|^@", COMPUTED, text.replace("\\n", "\n"))
+    return (COMPUTED if files & {"-", "/dev/stdout"} else "") + text
 
 
 def _fails_on_status(options: ParsedOptions) -> bool:

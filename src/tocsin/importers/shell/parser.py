@@ -1,14 +1,16 @@
 """Split a POSIX shell script into simple commands, and expand their words."""
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.references import COMPUTED, make_placeholder
+from tocsin.importers.references import COMPUTED, excerpt, make_placeholder
 
 MAX_SCRIPT_LENGTH = 128 * 1024
 """The maximum length of a script, before and after expansion; Linux's limit for one argument."""
+
+ASSIGNMENT = re.compile(r"([A-Za-z_]\w*)=(.*)", re.DOTALL | re.ASCII)
 
 _EXPANSION = r"\$\(\([^()]*+\)\)|\$\([^()]*+\)|`[^`]*+`|\$\{[^{}]*+\}|\$[A-Za-z_]\w*+|\$[\d?$!#@*-]"
 _DOLLAR = r"\$(?![({])"
@@ -50,7 +52,7 @@ def parse_script(text: str) -> list[Command]:
         token, command = _TOKEN.match(text, position), commands[-1]
         if token is None or (redirect and token.lastgroup not in {"blank", "word"}):
             raise Untranslatable(
-                f"its shell syntax at {text[position : position + 20]!r} is not supported"
+                f"its shell syntax at {excerpt(text[position:], 20)!r} is not supported"
             )
         position = token.end()
         if token.lastgroup == "redirect":
@@ -101,6 +103,14 @@ class WordExpander:
             fields += others
         return ["".join(parts) for parts in fields if parts]
 
+    def expand_all(self, words: Iterable[str]) -> list[str]:
+        """Expand the words of a command into its arguments."""
+        return [argument for word in words for argument in self.expand_and_split(word)]
+
+    def _compute(self, part: str) -> str:
+        """Return the value of a substitution that is more than a variable."""
+        raise Untranslatable(f"it computes {excerpt(part)} on each run")
+
     def _expand_word_parts(self, word: str) -> Iterator[tuple[str, bool]]:
         """Yield each expanded part of a shell word, and whether to split it at white space."""
         for part in _PART.findall(word):
@@ -125,7 +135,7 @@ class WordExpander:
         elif (file := _FILE_CONTENT.fullmatch(part)) and "serviceaccount" not in part:
             value = self._variables.get(file[1], make_placeholder(file[1]))
         else:
-            raise Untranslatable(f"it computes {part[:60]} on each run")
+            value = self._compute(part)
         self._length += len(value)
         check_script_length(self._length)
         return value
