@@ -80,3 +80,80 @@ def test_other_work_becomes_a_monitor_with_the_step_to_paste(convert, content, r
 
 def test_a_workflow_without_a_schedule_is_reported(convert):
     assert "nothing in it has a schedule" in convert("on: [push]\njobs: {}\n").text
+
+
+def with_jobs(content, **jobs):
+    more = {name: {"steps": [{"run": "make"}], **job} for name, job in jobs.items()}
+    return content | {"jobs": more | content["jobs"]}
+
+
+OTHER_SCHEDULE = "github.event.schedule == '0 9 * * *'"
+
+
+@pytest.mark.parametrize(
+    ("condition", "runs"),
+    [
+        (f"{OTHER_SCHEDULE} && needs.work.outputs.open == 'yes'", False),
+        (f"needs.work.outputs.open == 'yes' && {OTHER_SCHEDULE}", False),
+        (f"(vars.ON && {OTHER_SCHEDULE}) || inputs.force", False),
+        (f"{OTHER_SCHEDULE} && fromJSON(needs.work.outputs.all)[0].size >= 1.5", False),
+        (f"!contains(needs.*.result, 'failure') && {OTHER_SCHEDULE}", False),
+        ("""contains(fromJSON('["0 9 * * *", "10 2 * * *"]'), github.event.schedule)""", False),
+        ("""contains(fromJSON('["0 2 * * *"]'), github.event.schedule)""", True),
+        ("startsWith(github.event.schedule, '0 9')", False),
+        ("github.actor == 'me' || github.event_name == 'Schedule'", True),
+        (f"{OTHER_SCHEDULE} || github.actor == 'me'", None),
+        ("(github.actor || 'me') == 'me'", None),
+        ("!(github.actor && true)", None),
+    ],
+)
+def test_a_condition_is_unknown_only_if_its_unknown_part_decides(convert, condition, runs):
+    result = convert(with_jobs(workflow("make"), late={"needs": "work", "if": condition}))
+    assert ("late" in [monitor["name"] for monitor in result.monitors]) == (runs is not False)
+    assert ("may skip it" in result.text) == (runs is None)
+
+
+def test_a_job_is_skipped_with_the_jobs_that_it_needs(convert):
+    content = with_jobs(
+        workflow("make", **{"if": OTHER_SCHEDULE}),
+        grandchild={"needs": ["child"]},
+        child={"needs": "work", "if": "github.actor == 'me'"},
+        cleanup={"needs": "work", "if": "!cancelled()"},
+        publish={"needs": "work", "if": "always() && needs.work.result == 'success'"},
+    )
+    assert [monitor["name"] for monitor in convert(content).monitors] == ["cleanup"]
+
+
+@pytest.mark.parametrize("condition", ["failure()", "always() && needs.work.result != 'success'"])
+def test_a_job_for_failures_does_not_keep_a_request_at_github(convert, condition):
+    alert = {"needs": "work", "if": condition}
+    result = convert(with_jobs(workflow("curl -f a.example"), alert=alert))
+    assert (len(result.jobs), result.monitors) == (1, [])
+    assert "'alert' is dropped" in result.text
+
+
+CHECKED_REQUEST = """\
+if [ -z "$TOKEN" ]; then echo "::error::no token"; exit 1; fi
+status=$(curl -s -o reply.json -w '%{http_code}' -H "X-Token: $TOKEN" https://a.example/tick)
+cat reply.json >> "$GITHUB_STEP_SUMMARY"
+test "$status" = 200
+"""
+
+
+def test_a_request_with_a_guard_and_a_status_test_becomes_a_job(convert):
+    env = {"TOKEN": "${{ secrets.CRON }}"}
+    (job,) = convert(workflow(CHECKED_REQUEST, env=env, **{"runs-on": "ubuntu-latest"})).jobs
+    assert (job["success"], job.get("status")) == (["200"], None)
+    assert job["target"]["headers"] == {"X-Token": "{{ secret.CRON }}"}
+    result = convert(workflow(CHECKED_REQUEST, env=env, **{"runs-on": "self-hosted"}))
+    assert (result.jobs, "it writes the file reply.json" in result.text) == ([], True)
+
+
+@pytest.mark.parametrize(
+    "script",
+    ["curl a.example/$(./find " + "x" * 45 + " ${{ secrets.SITE }})", "(curl ${{ secrets.SITE }})"],
+)
+def test_a_shortened_script_in_a_comment_has_no_internal_characters(convert, script):
+    text = convert(workflow(script)).text
+    assert "not a job because" in text
+    assert not re.search(r"[\ufdd0-\ufdd3\ufffd]|\\ufdd", text)

@@ -1,9 +1,11 @@
 """Import scheduled GitHub Actions workflows: ``curl`` steps as jobs, other work as monitors."""
 
 import re
+from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
+from graphlib import CycleError, TopologicalSorter
 from typing import Any
 
 from tocsin.importers.entries import NAME_MARKER
@@ -34,6 +36,9 @@ GRACE = "1h"
 
 _SHELL_OPTIONS = {"": "-e", "sh": "-e", "bash": "-e -o pipefail"}
 _BEYOND_A_REQUEST = ("uses", "strategy", "container", "services")
+_HOSTED_RUNNER = re.compile(r"(?:ubuntu|macos)-(?:latest|slim|[\d.]+(?:-arm)?)")
+_RUN_FILES = dict.fromkeys(("GITHUB_OUTPUT", "GITHUB_STEP_SUMMARY"), "/dev/null")
+"""Files that only GitHub reads. A step that uses another's output is not converted."""
 _PING_ADVICE = (
     "add the repository secret TOCSIN_PING_URL: https://SERVER/ping/KEY, with the key from "
     "'tocsin keys create github --action ping'"
@@ -49,6 +54,8 @@ class _Run:
     job: Mapping[str, Any]
     schedule: dict[str, str]
     collector: ImportCollector
+    results: Mapping[str, str]
+    """``success`` or ``skipped`` for each job of which that is certain while nothing fails."""
 
     @property
     def location(self) -> str:
@@ -68,6 +75,10 @@ class _Run:
             return self.schedule["cron"]
         if context == "inputs" or name.startswith("github.event.inputs."):
             return None
+        needed, _, detail = key.partition(".")
+        result = self.results.get(needed) if context == "needs" else None
+        if result == "skipped" or (result and detail == "result"):
+            return result if detail == "result" else None
         if context == "env" and environment and key in environment:
             return environment[key]
         if context == "secrets":
@@ -99,19 +110,31 @@ def read_github_actions(documents: Iterable[Any], collector: ImportCollector) ->
 def _import_schedule(
     workflow: Mapping[str, Any], schedule: dict[str, str], collector: ImportCollector
 ) -> None:
-    jobs = get_mapping(workflow, "jobs")
-    needed = {name for job in jobs.values() if isinstance(job, dict) for name in _get_needs(job)}
     count = len(collector.entries)
-    for name, job in jobs.items():
+    runs: dict[str, _Run] = {}
+    results: dict[str, str] = {}
+    followers: dict[str, list[_Run]] = defaultdict(list)
+    for name, job in get_mapping(workflow, "jobs").items():
         with collector.skip_on_error(f"jobs.{name} at {schedule['cron']}"):
-            run = _Run(
+            runs[name] = _Run(
                 workflow=workflow,
                 id=name,
                 job=as_mapping(job, "the job"),
                 schedule=schedule,
                 collector=collector,
+                results=results,
             )
-            _import_run(run, is_needed=name in needed)
+            for needed in _get_needs(job):
+                followers[needed].append(runs[name])
+    doubts = _evaluate_conditions(runs, results)
+    for name, run in runs.items():
+        with collector.skip_on_error(run.location):
+            if name in doubts:
+                _add_monitor(
+                    run, doubts[name], "its `if` may skip it, which counts as a missed run"
+                )
+            elif results.get(name) != "skipped":
+                _import_run(run, followers[name])
     if len(collector.entries) == count:
         collector.skip(f"on.schedule {schedule['cron']}", "no job runs on this schedule")
 
@@ -121,23 +144,51 @@ def _get_needs(job: Mapping[str, Any]) -> list[str]:
     return list(map(str, needs if isinstance(needs, list) else [needs]))
 
 
-def _import_run(run: _Run, *, is_needed: bool) -> None:
-    collector = run.collector
+def _evaluate_conditions(
+    runs: Mapping[str, _Run], results: dict[str, str]
+) -> dict[str, Untranslatable]:
+    """Fill in ``results``, and return an error for each job whose ``if`` is unknown."""
+    needs = {name: _get_needs(run.job) for name, run in runs.items()}
     try:
-        if not is_condition_true(run.job.get("if"), run.lookup):
-            return
-    except Untranslatable as error:
-        _add_monitor(run, error, "its `if` may skip it, which counts as a missed run")
-        return
+        order = [name for name in TopologicalSorter(needs).static_order() if name in runs]
+    except CycleError:
+        raise Untranslatable("the `needs` of its jobs form a cycle") from None
+    doubts = {}
+    after_skip: set[str] = set()  # A skip passes even through jobs that run all the same.
+    for name in order:
+        run = runs[name]
+        if any(results.get(needed) == "skipped" or needed in after_skip for needed in needs[name]):
+            after_skip.add(name)
+        try:
+            if not is_condition_true(run.job.get("if"), run.lookup, after_skip=name in after_skip):
+                results[name] = "skipped"
+            elif all(needed in results for needed in needs[name]):
+                results[name] = "success"
+        except Untranslatable as error:
+            doubts[name] = error
+    return doubts
+
+
+def _import_run(run: _Run, followers: list[_Run]) -> None:
+    collector = run.collector
     entries, warnings = len(collector.entries), len(collector.warnings)
     try:
-        if is_needed or _get_needs(run.job):
+        if _get_needs(run.job) or any(
+            run.results.get(follower.id) != "skipped" for follower in followers
+        ):
             raise Untranslatable("`needs` ties it to another job of the workflow")
-        _add_jobs(run, _find_calls(run))
+        comments = [_describe_dropped(follower.id, follower.job) for follower in followers]
+        _add_jobs(run, [(label, call.with_comments(*comments)) for label, call in _find_calls(run)])
     except Untranslatable as error:
         # The steps move together or not at all, because the workflow is disabled as a whole.
         del collector.entries[entries:], collector.warnings[warnings:]
         _add_monitor(run, error)
+
+
+def _describe_dropped(label: str, skipped: Mapping[str, Any]) -> str:
+    """Return a note if a skipped step or job would have run after a failure."""
+    handles_failure = re.search(r"failure|\.result", str(skipped.get("if")))
+    return f"'{label}' is dropped; Tocsin alerts on failures" if handles_failure else ""
 
 
 def _find_calls(run: _Run) -> list[tuple[str, HttpCall]]:
@@ -149,8 +200,7 @@ def _find_calls(run: _Run) -> list[tuple[str, HttpCall]]:
     for number, step in enumerate(get_mappings(run.job, "steps"), 1):
         label = str(step.get("name") or f"step {number}")
         if not is_condition_true(step.get("if"), run.lookup):
-            if "failure()" in str(step["if"]):
-                comments.append(f"'{label}' is dropped; Tocsin alerts on failures")
+            comments.append(_describe_dropped(label, step))
         elif action := get_text(step, "uses"):
             if not action.startswith("actions/checkout@"):
                 raise Untranslatable(f"it uses {action}")
@@ -176,8 +226,13 @@ def _convert_step(run: _Run, step: Mapping[str, Any], label: str) -> HttpCall | 
     if shell not in _SHELL_OPTIONS or (not shell and "windows" in str(run.job.get("runs-on"))):
         raise Untranslatable(f"its shell is {shell or 'PowerShell'}")
     script = expand_expressions(get_text(step, "run"), lookup)
-    variables = environment | dict(run.collector.options.variables)
-    call = parse_script_call(script, variables, shell_options=_SHELL_OPTIONS[shell])
+    variables = _RUN_FILES | environment | dict(run.collector.options.variables)
+    call = parse_script_call(
+        script,
+        variables,
+        shell_options=_SHELL_OPTIONS[shell],
+        keeps_files=not _HOSTED_RUNNER.fullmatch(str(run.job.get("runs-on"))),
+    )
     if call is None and not is_only_logging(script):
         raise Untranslatable(f"'{label}' runs something other than curl or wget")
     return call and call.with_time_limit(f"{min(filter(None, limits), default=0)}m")
