@@ -32,7 +32,7 @@ async def allow(lab, value, name="db-1", namespace="default", status=200):
 
 async def send(runner, complete=True, **schedules):
     body = {**runner.host, "commands": list(schedules), "capacity": 0, "wait": 0}
-    body |= {"schedules": schedules, "schedules_complete": complete}
+    body |= {"schedules": schedules, "retire_others": complete}
     return await runner.post("poll", json=body)
 
 
@@ -46,7 +46,7 @@ async def names(lab, **params):
 
 
 def test_the_file_can_set_every_policy_of_a_job():
-    no_policies = {"name", "target", "success", "params", "after", "wait"}
+    no_policies = {"name", "target", "success", "params"}
     assert JobIn.__annotations__.keys() - set(JOB_KEYS) == no_policies
     assert set(JOB_KEYS) - JobIn.__annotations__.keys() == {"paused"}
     decided_by_the_host = {"command", "runner", "all_runners", "shell", "args", "env", "user"}
@@ -54,7 +54,7 @@ def test_the_file_can_set_every_policy_of_a_job():
     assert SCHEMA.request.__annotations__.keys() == decided_by_the_host | set(TARGET_KEYS)
 
 
-async def test_a_job_is_created_updated_and_deleted_and_keeps_its_history_and_pause(lab):
+async def test_a_job_is_created_updated_and_retired_and_keeps_its_history_and_pause(lab):
     runner = await allowed(lab)
     assert await errors(runner, backup=NIGHTLY | {"overlap": "skip", "start_timeout": "1h"}) == []
     job = await lab.api.get(BACKUP)
@@ -78,7 +78,7 @@ async def test_a_job_is_created_updated_and_deleted_and_keeps_its_history_and_pa
     assert await names(lab) == []
     audit = (await lab.api.get("/api/v1/audit"))["items"]
     by_runner = [one["action"] for one in audit if one["actor"]["type"] == "runner"]
-    assert by_runner == ["job.delete", "job.update", "job.create"]
+    assert by_runner == ["job.retire", "job.update", "job.create"]
 
 
 async def test_hosts_and_namespaces_that_share_a_file_have_a_job_each(quick):
@@ -279,3 +279,25 @@ async def test_ends_at_before_the_next_fire_time_completes_the_job(quick):
         assert await errors(runner, backup={"schedule": schedule}) == []
         job = await quick.api.get(BACKUP)
         assert (job["status"], job["version"]) == ("completed", 2)
+
+
+async def test_after_names_siblings_in_any_order_and_inherits_their_schedule(lab):
+    runner = await allowed(lab)
+    chain = {"c": {"after": ["B"], "wait": "1h"}, "B": {"after": ["db-1.a"]}, "a": NIGHTLY}
+    assert (await runner.post("check", json={"schedules": chain}))["schedule_errors"] == []
+    for schedules, version in (chain, 1), (chain, 1), ({}, 2), (chain, 3):
+        assert await errors(runner, **schedules) == []
+        first, last = [await lab.api.get(f"{JOBS}/db-1.{name}") for name in "ac"]
+        assert (last["after"], last["version"]) == (["db-1.b"], version)
+        assert last["next_fire_at"] == first["next_fire_at"]
+    assert await errors(runner, a={"after": ["c"]}, c=NIGHTLY) == []
+
+
+@pytest.mark.parametrize("after", [["other"], ["taken"], ["child"], [{"job": "other"}], "backup"])
+async def test_after_is_refused_unless_it_names_other_jobs_of_the_runner(quick, after):
+    runner = await allowed(quick)
+    for name in "other", "db-1.taken":
+        await quick.api.create(name=name)
+    found = await errors(runner, child={"after": after}, taken=NIGHTLY, backup=NIGHTLY)
+    assert found[0].startswith("child after")
+    assert await names(quick) == ["db-1.backup", "db-1.taken", "other"]

@@ -54,7 +54,9 @@ async def one_of_each_status(store: Store) -> None:
 
 async def test_all_but_deleted_jobs_are_listed(store: Store) -> None:
     await one_of_each_status(store)
-    assert names(await jobs(store)) == ["active", "cancelled", "completed", "paused"]
+    shown = ["active", "cancelled", "completed", "paused"]
+    assert names(await jobs(store)) == [*shown, "retired"]
+    assert names(await jobs(store, hide_retired=True)) == shown
 
 
 @pytest.mark.parametrize(

@@ -289,12 +289,13 @@ async def test_usage_counts_jobs_by_status_without_the_deleted(store: Store) -> 
     await add(store, *kept, job(), gone)
     await delete(store, gone)
     usage = await store.storage_usage()
-    assert usage.jobs == 5
+    assert usage.jobs == 6
     assert {s: count for s, count in usage.by_status.items() if count} == {
         JobStatus.ACTIVE: 2,
         JobStatus.PAUSED: 1,
         JobStatus.COMPLETED: 1,
         JobStatus.CANCELLED: 1,
+        JobStatus.RETIRED: 1,
     }
 
 

@@ -83,6 +83,15 @@ def test_a_host_is_set_up_from_the_dialog_and_its_example_becomes_a_job(visit, n
         expect(page.get_by_text("Defined in the file of the runner web-1")).to_be_visible()
         expect(page.get_by_text("Edit", exact=True)).to_be_disabled()
 
+        (host.config.with_suffix(".d") / "backup.toml").write_text("")
+        expect(page.get_by_test_id("job-warning")).to_contain_text("web-1.backup is retired")
+        expect(page.get_by_role("button", name="Trigger now")).to_be_disabled()
+        browser.navigate("/jobs")
+        page.get_by_role("link", name="1 retired job").click()
+        expect(page.get_by_role("row", name="web-1.backup")).to_contain_text("Retired")
+        (host.config.with_suffix(".d") / "backup.toml").write_text(example)
+        wait_until(lambda: node.get("/jobs/web-1.backup")["status"] == "active", "it is back")
+
     browser.navigate("/runners?edit=web-1")
     page.get_by_role("switch").uncheck(force=True)
     page.get_by_role("dialog").get_by_role("button", name="Save").click()

@@ -231,3 +231,25 @@ def test_the_runner_works_with_a_released_node(release: str, tmp_path: Path) -> 
         job = {"schedule": {"every": "1s"}, "target": {"command": "hello", "runner": ["new"]}}
         node.post("/jobs", job)
         wait_until(lambda: node.get("/executions", state="succeeded")["items"], "a run succeeds")
+
+
+@pytest.mark.exhaustive
+@pytest.mark.needs("python39", "linux")
+@pytest.mark.parametrize("release", [name for name in RELEASES if FORMATS[name] >= 4])
+def test_a_released_runner_retires_a_job_and_gets_it_back(release: str, tmp_path: Path) -> None:
+    def wait_for_status(status: str) -> None:
+        wait_until(lambda: node.get("/jobs", status=status)["items"], f"the job is {status}")
+
+    host = Host(tmp_path / "host", download=read(release, "tocsin.pyz"))
+    with closing(Tocsin(tmp_path)) as node, closing(host):
+        node.start()
+        hello = {"script": "true", "schedule": "@daily"}
+        host.define(hello=hello)
+        key = node.post("/runners", {"name": "old", "allow_schedules": True})["key"]
+        host.start([f"http://127.0.0.1:{node.port}"], key)
+        wait_for_status("active")
+        node.post("/jobs/old.hello/pause", expect=200)
+        host.config.write_text("")
+        wait_for_status("retired")
+        host.define(hello=hello)
+        wait_for_status("paused")

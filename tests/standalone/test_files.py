@@ -38,7 +38,7 @@ def test_files_are_added_changed_and_removed_and_leftovers_are_ignored(files):
     assert not files.reload()
     assert write(files, a=commands("one", script="false"))["one"] == "false"
     (files.directory / "a.toml").unlink()
-    assert (write(files), files.errors, files.is_complete) == ({"main": "true"}, {}, True)
+    assert (write(files), files.errors) == ({"main": "true"}, {})
     assert len(files.ignored()) == len(LEFTOVERS)
 
 
@@ -59,7 +59,7 @@ def test_a_rejected_file_keeps_its_commands_and_affects_no_other(files, text, mo
     assert write(files, a=text) == before
     assert reason in files.errors[f"{files.directory}/a.toml"]
     assert write(files, c=commands("new")) == before | {"new": "true"}
-    assert (len(files.errors), files.is_complete) == (1, True)
+    assert len(files.errors) == 1
 
 
 def test_a_command_moves_between_files_in_any_order(files):
@@ -80,7 +80,6 @@ def test_a_pipe_and_a_broken_link_are_reported(files):
     (files.directory / "link.toml").symlink_to("missing")
     assert write(files) == {"main": "true"}
     assert sorted(files.errors.values()) == ["No such file or directory", "not a regular file"]
-    assert not files.is_complete
 
 
 @pytest.mark.needs("python39")

@@ -9,7 +9,6 @@ from tocsin.standalone.runner import schedules
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.schedules import (
     MAX_FAILURES,
-    REMOVAL_DELAY,
     REPEAT_INTERVAL,
     RETRY_INTERVAL,
     ScheduleSender,
@@ -80,24 +79,19 @@ def test_schedules_are_sent_on_change_after_an_outage_and_now_and_then(lab):
     assert "schedules" in lab.poll()
 
 
-def test_a_file_that_is_empty_for_a_moment_or_missing_deletes_no_job(lab):
+def test_an_empty_file_retires_its_jobs_and_lets_no_older_node_delete_them(lab):
     lab.start(BACKUP)
     lab.poll()
     lab.write("")
-    assert lab.poll() == {"wait": REMOVAL_DELAY, "allow_schedules": True}
-    lab.write(BACKUP)
-    assert list(lab.poll(after=1)["schedules"]) == ["backup"]
-    lab.files.path.unlink()
-    lab.files.reload()
-    lab.poll()
-    assert not lab.poll(after=REMOVAL_DELAY)["schedules_complete"]
-    lab.write("")
-    assert lab.poll().items() >= {"schedules": {}, "schedules_complete": True}.items()
+    error = {"command": "", "field": "", "message": "db-1.backup is still scheduled"}
+    poll = lab.poll(ACCEPTED | {"schedule_errors": [error]})
+    assert poll == {"allow_schedules": True, "schedules": {}, "retire_others": True, "wait": 0}
+    assert lab.sender.errors == [error["message"]]
 
 
-def test_a_rebuilt_host_without_commands_deletes_no_job(lab):
-    lab.start("")
-    assert not lab.poll()["schedules_complete"]
+def test_a_command_with_only_after_is_sent(lab):
+    lab.start(BACKUP + "commands.upload = { script = 'true', after = ['backup'] }")
+    assert lab.poll()["schedules"]["upload"] == {"after": ["backup"]}
 
 
 def test_refused_schedules_are_reported_and_sent_again(lab):

@@ -151,7 +151,7 @@ class Job:
     id: str
     name: str
     status: str
-    """``active``, ``paused``, ``completed``, ``cancelled``."""
+    """``active``, ``paused``, ``completed``, ``cancelled``, ``retired``."""
     version: int
     schedule: Mapping[str, Any]
     target: Mapping[str, Any]

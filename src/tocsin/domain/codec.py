@@ -140,7 +140,7 @@ _encode_spec, _decode_spec = struct_codec(
 
 INHERITED_SCHEDULE = "inherited_schedule"
 
-STORED_ONLY = ("paused_in_file",)
+STORED_ONLY = ("paused_in_file", "retired_at")
 """Fields that are stored with a definition, but that no request sets."""
 
 

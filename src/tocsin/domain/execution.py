@@ -54,6 +54,7 @@ class Reason(StrEnum):
     QUEUE_FULL = "queue_full"
     PAUSED = "paused"
     DELETED = "deleted"
+    RETIRED = "retired"
     CHANGED = "changed"
     REPLACED = "replaced"
     REQUESTED = "requested"

@@ -123,10 +123,14 @@ _RUN_PLACEHOLDER = re.compile(r"(?<!\{)(?:\{{4})*\{\{\s*(?:fire_date|since)")
 COMPONENT_INCIDENT = Feature(4, "incident", "subjects.kind=component")
 """Such an incident is not opened until every node can read it."""
 
+FILE_PAUSE = Feature(5, "job", "paused")
+RETIREMENT = Feature(5, "retired job")
+"""What a runner's file can do to a job, and no request can."""
+
 
 def current_format() -> int:
     """Return the format that this version publishes."""
-    return max(feature.format for feature in FEATURES)
+    return max(feature.format for feature in (*FEATURES, RETIREMENT))
 
 
 def added_features(

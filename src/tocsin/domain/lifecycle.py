@@ -19,6 +19,7 @@ from tocsin.domain.planning import (
     fire_times_until,
     skipped_execution,
 )
+from tocsin.domain.runner_warnings import describe_retirement
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
 
@@ -256,6 +257,7 @@ def plan_resume(view: JobView, *, now: Millis, last_planned: Millis | None) -> J
     old = view.job
     if old.status is JobStatus.ACTIVE:
         return None
+    reject_retired(old)
     if old.status is not JobStatus.PAUSED:
         raise _wrong_status_error(
             old, "resumed", "only a paused job can be; give it a new schedule"
@@ -310,6 +312,7 @@ def plan_cancel(view: JobView, *, now: Millis) -> JobChange | None:
     """Plan the cancellation of a job and its waiting executions."""
     if view.job.status is JobStatus.CANCELLED:
         return None
+    reject_retired(view.job)
     return _plan_stop(view, JobStatus.CANCELLED, Reason.REQUESTED, now)
 
 
@@ -318,11 +321,34 @@ def plan_delete(view: JobView, *, now: Millis) -> JobChange:
     return _plan_stop(view, JobStatus.DELETED, Reason.DELETED, now)
 
 
+def plan_retire(view: JobView, *, now: Millis) -> JobChange | None:
+    """Stop a job's schedule. Runs that are already due stay, so each still starts or alerts."""
+    old = view.job
+    if old.status is JobStatus.RETIRED:
+        return None
+    job = replace(
+        old,
+        status=JobStatus.RETIRED,
+        spec=replace(old.spec, retired_at=now),
+        paused_version=(old.paused_version or 1) if old.is_paused else None,
+    )
+    closing = skip_overdue(view, Reason.CHANGED, now)
+    return JobChange(job=_next_version(job, now), timer=None, event="updated", closing=closing)
+
+
+def reject_retired(job: Job) -> None:
+    """Raise ``Conflict`` if a job is retired."""
+    if job.status is JobStatus.RETIRED:
+        raise Conflict(describe_retirement(job), code="wrong_status")
+
+
 def rebase_change(
     view: JobView, change: JobChange, *, fire_at: Millis, last_planned: Millis | None, now: Millis
 ) -> JobChange | None:
     """Recompute a planned job change because the job's next fire time moved in the meantime."""
     moved = JobView(job=view.job, next_fire_at=fire_at, last_execution=view.last_execution)
+    if change.job.status is JobStatus.RETIRED:
+        return plan_retire(moved, now=now)
     if change.cancel_waiting is not None:
         return replace(change, closing=skip_overdue(moved, change.cancel_waiting, now))
     definition = JobDefinition(name=change.job.name, spec=change.job.spec)
@@ -364,7 +390,7 @@ def _plan_stop(view: JobView, status: JobStatus, reason: Reason, now: Millis) ->
 
 
 def _next_version(job: Job, now: Millis) -> Job:
-    if job.status is not JobStatus.PAUSED:
+    if not job.is_paused:
         job = replace(job, paused_version=None, paused_at=None, paused_until=None)
     return replace(job, version=job.version + 1, updated_at=max(now, job.updated_at))
 

@@ -41,7 +41,7 @@ def _is_user_decision(reason: Reason) -> bool:
     match reason:
         case Reason.PAUSED | Reason.DELETED | Reason.CHANGED | Reason.REQUESTED | Reason.PURGED:
             return True
-        case Reason.NOT_NEEDED:
+        case Reason.NOT_NEEDED | Reason.RETIRED:
             return True
         case Reason.EXPIRED | Reason.UPSTREAM:
             return False

@@ -20,7 +20,14 @@ from tocsin.domain.job import Job
 from tocsin.domain.planning import fire_times_until, range_matches_schedule
 
 _NOT_MISSED = frozenset(
-    {Reason.PAUSED, Reason.DELETED, Reason.CHANGED, Reason.PURGED, Reason.NOT_NEEDED}
+    {
+        Reason.PAUSED,
+        Reason.DELETED,
+        Reason.RETIRED,
+        Reason.CHANGED,
+        Reason.PURGED,
+        Reason.NOT_NEEDED,
+    }
 )
 
 

@@ -17,6 +17,14 @@ def wanted_command(job: Job) -> CommandTarget | None:
     return target if isinstance(target, CommandTarget) and not has_ended else None
 
 
+def describe_retirement(job: Job) -> str:
+    """Say why a retired job does not run, and what to do about it."""
+    return (
+        f"{job.name} is retired, because the files of the runner {job.spec.managed_by} no longer "
+        "schedule it; restore its command there, or delete the job"
+    )
+
+
 def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
     """Say which label or command the runners lack, if they cannot run a target."""
     matching = [one for one in registered if one.has_labels(target.runner)]

@@ -111,7 +111,7 @@ def cancellation_reason(execution: Execution, job: Job | None) -> Reason | None:
         return Reason.DELETED
     if job.status is JobStatus.CANCELLED:
         return Reason.REQUESTED
-    if job.status is JobStatus.PAUSED and not _was_requested_during_pause(execution, job):
+    if job.is_paused and not _was_requested_during_pause(execution, job):
         return Reason.PAUSED
     if lacks_values(job.spec.params, (execution.context or NO_CONTEXT).params):
         return Reason.CHANGED  # An edit added a parameter without a default.

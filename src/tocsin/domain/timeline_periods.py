@@ -7,7 +7,7 @@ from enum import StrEnum
 from tocsin.domain.alerts.policy import FOREVER, Silence, SubjectSelector
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.job import Job
 from tocsin.domain.monitors.change import PAUSED_BY
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import Transition
@@ -64,8 +64,7 @@ def job_pause_periods(
     for job_id, start in began.items():
         job = jobs[job_id]
         # A pause that ended otherwise, as by deletion, ended at the last update.
-        lasts = job.status is JobStatus.PAUSED
-        yield _pause_period(start, job, None if lasts else max(start.at, job.updated_at))
+        yield _pause_period(start, job, None if job.is_paused else max(start.at, job.updated_at))
 
 
 def monitor_pause_periods(transitions: Sequence[Transition]) -> Iterator[TimelinePeriod]:

@@ -9,7 +9,6 @@ from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.calendars import check_calendar
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
-from tocsin.domain.components.runners import check_runners
 from tocsin.domain.instant import Millis
 from tocsin.domain.resources import DocumentKind
 from tocsin.engine.engine import Engine
@@ -20,8 +19,9 @@ from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.jobs.limits import LimitCache
+from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
-from tocsin.store.port import DocumentStore, JobStore, RunnerReader, Store
+from tocsin.store.port import DocumentStore, JobStore, Store
 
 _RETENTION_TASKS = {
     "retention": "executions",
@@ -44,7 +44,7 @@ def add_checks(
 ) -> None:
     """Give a watcher all checks, and have the node's heartbeats publish its own problems."""
     watcher.stored_checks += [
-        partial(_check_runners, store),
+        partial(find_runner_problems, store),
         partial(_check_calendars, store),
         partial(_check_limits, store, settings, LimitCache(store, now)),
         partial(check_stored_certificates, store, out.vault),
@@ -58,12 +58,6 @@ def add_checks(
         CertificateFiles(settings, tls).check,
     ]
     engine.published[PUBLISHED_AS] = watcher.publish
-
-
-async def _check_runners(
-    store: RunnerReader, known: Sequence[Problem], now: Millis
-) -> Iterable[Problem]:
-    return check_runners(await store.list_runners(None), known, now)
 
 
 async def _check_calendars(

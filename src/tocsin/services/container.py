@@ -26,6 +26,7 @@ from tocsin.services.backfills.service import BackfillService
 from tocsin.services.calendars.service import CalendarService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
+from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.credentials.service import CredentialService
 from tocsin.services.executions.deferred import DeferredService
@@ -191,7 +192,9 @@ def make_services(
     deferred = DeferredService(store=store, bus=bus, now=now, vault=vault, cipher=cipher)
     polls = RunnerPolls(store=store, bus=bus, deferred=deferred, now=now)
     runs = CommandRunService(store=store, bus=bus, deferred=deferred, vault=vault, now=now)
-    schedules = ScheduleService(jobs, lambda scope: draft(scope).jobs)
+    schedules = ScheduleService(
+        jobs, lambda scope: draft(scope).jobs, lambda: UpgradeGuard.load(store, now())
+    )
     runners = RunnerService(
         store=store,
         now=now,

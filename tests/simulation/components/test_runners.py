@@ -136,7 +136,7 @@ def test_a_rejected_file_is_reported_until_it_is_corrected():
         runner.host["config_error"] = "/etc/tocsin/runner.toml: scrip: unknown key"
         await sleep(MINUTE)
         (problem,) = await site.problems()
-        assert problem["cause"] == "The runner rejected /etc/tocsin/runner.toml: scrip: unknown key"
+        assert problem["cause"] == "Rejected: /etc/tocsin/runner.toml: scrip: unknown key"
         assert "unknown key" in (await site.api("GET", "/runners/db-1"))["config_error"]
         del runner.host["config_error"]
         await sleep(2 * MINUTE)

@@ -121,7 +121,8 @@ const COMPONENT_PAGES: Record<string, string> = {
 export function subjectPath(subject: Pick<SubjectOut, "kind" | "name">): string | null {
   if (subject.kind === "component") {
     const [component = "", name = ""] = subject.name.split("/");
-    if (component === "backfill") return `/jobs/${encodeURIComponent(name)}`;
+    if (component === "backfill" || component === "schedule")
+      return `/jobs/${encodeURIComponent(name)}`;
     return COMPONENT_PAGES[component] ?? null;
   }
   return `/${subject.kind}s/${encodeURIComponent(subject.name)}`;

@@ -5441,6 +5441,8 @@ export interface components {
             completed: number;
             /** Paused */
             paused: number;
+            /** Retired */
+            retired?: number;
         };
         /**
          * JobIn
@@ -5981,7 +5983,7 @@ export interface components {
          * @description The status of a job. Only an active job has fire times.
          * @enum {string}
          */
-        JobStatus: "active" | "paused" | "completed" | "cancelled" | "deleted";
+        JobStatus: "active" | "paused" | "completed" | "cancelled" | "deleted" | "retired";
         /**
          * JobStatusOut
          * @description A job's current status.
@@ -8002,7 +8004,7 @@ export interface components {
          * @description Why an execution was skipped, cancelled or lost.
          * @enum {string}
          */
-        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "changed" | "replaced" | "requested" | "purged" | "expired" | "lost" | "upstream" | "not_needed";
+        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "retired" | "changed" | "replaced" | "requested" | "purged" | "expired" | "lost" | "upstream" | "not_needed";
         /**
          * RecentOut
          * @description The recent executions of each requested job, in the order of the request.

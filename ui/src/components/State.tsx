@@ -1,4 +1,5 @@
 import {
+  IconArchive,
   IconBan,
   IconCheck,
   IconCircleDot,
@@ -30,6 +31,7 @@ const STATUS_ICONS: Record<string, ReactNode> = {
   paused: <IconPlayerPause {...size} />,
   completed: <IconFlag {...size} />,
   cancelled: <IconBan {...size} />,
+  retired: <IconArchive {...size} />,
   deleted: <IconTrash {...size} />,
 };
 

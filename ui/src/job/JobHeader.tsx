@@ -24,6 +24,7 @@ import { LinkButton } from "../components/LinkButton";
 import { StatusBadge } from "../components/State";
 import { usePageShortcuts } from "../components/shortcuts";
 import { useJobActions } from "../components/useJobActions";
+import { canTrigger } from "../jobs/query";
 import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
@@ -44,7 +45,7 @@ export function JobHeader({ job }: { job: Job }) {
 
   const paused = job.status === "paused";
   const pausable = paused || job.status === "active";
-  const triggerable = job.status !== "cancelled";
+  const triggerable = canTrigger(job);
   const path = `/jobs/${encodeURIComponent(job.name)}`;
   const toggleAction = paused ? "resume" : "pause";
   const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
@@ -89,7 +90,7 @@ export function JobHeader({ job }: { job: Job }) {
           ))}
         </h1>
         <div className="dim">{job.description || job.schedule.description}</div>
-        {job.managed_by && (
+        {job.managed_by && job.status !== "retired" && (
           <div className="dim">
             Defined in the file of the runner <Link to="/runners">{job.managed_by}</Link>
           </div>

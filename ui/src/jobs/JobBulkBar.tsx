@@ -9,6 +9,7 @@ import { useSession } from "../api/session";
 import { BulkBar } from "../components/BulkBar";
 import type { Selection } from "../components/selection";
 import { type JobAction, PERMISSIONS } from "../components/useJobActions";
+import { canTrigger } from "./query";
 
 /** Each action applies only to the selected jobs whose status allows it. */
 const ACTIONS = [
@@ -30,7 +31,7 @@ const ACTIONS = [
     action: "trigger",
     label: "Trigger",
     Icon: IconPlayerTrackNext,
-    allows: (job: JobOut) => job.status !== "cancelled",
+    allows: canTrigger,
     none: "All selected jobs are cancelled.",
   },
   { action: "remove", label: "Delete", Icon: IconTrash, allows: () => true, none: null },

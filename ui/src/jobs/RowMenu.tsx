@@ -15,6 +15,7 @@ import { useSession } from "../api/session";
 import { type JobAction, PERMISSIONS } from "../components/useJobActions";
 import { refusalToDefine } from "../targets/permissions";
 import { jobPath } from "./JobRow";
+import { canTrigger } from "./query";
 
 export interface MenuTarget {
   job: JobOut;
@@ -66,7 +67,7 @@ export function RowMenu({
         {refuses("trigger") && refuses("pause") && <Menu.Label>{refusal("pause")}</Menu.Label>}
         <Menu.Item
           leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
-          disabled={refuses("trigger") || job.status === "cancelled"}
+          disabled={refuses("trigger") || !canTrigger(job)}
           onClick={() => act("trigger")}
         >
           Trigger now

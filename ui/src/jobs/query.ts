@@ -2,7 +2,7 @@ import type { JobQuery } from "../api/queries";
 import type { JobStatus } from "../api/schema";
 import { knownValues, oneOf } from "../lib/useUrlState";
 
-export const STATUSES = ["active", "paused", "completed", "cancelled"] as const;
+export const STATUSES = ["active", "paused", "completed", "cancelled", "retired"] as const;
 export const SORTS = [
   "name",
   "-name",
@@ -17,6 +17,10 @@ export const SORTS = [
 ] as const;
 const KINDS = ["", "cron", "oncalendar", "every", "at", "on_demand"] as const;
 const RESULTS = ["", "failed", "succeeded"] as const;
+
+export function canTrigger({ status }: { status: JobStatus }): boolean {
+  return status !== "cancelled" && status !== "retired";
+}
 
 export type Sort = (typeof SORTS)[number];
 

@@ -28,6 +28,7 @@ export function statusDisplay(status: string): { label: string; tone: Tone } {
     paused: { label: "Paused", tone: "warn" },
     completed: { label: "Completed", tone: "quiet" },
     cancelled: { label: "Cancelled", tone: "quiet" },
+    retired: { label: "Retired", tone: "warn" },
     deleted: { label: "Deleted", tone: "quiet" },
   };
   return known[status as JobStatus] ?? { label: status, tone: "quiet" };
@@ -42,6 +43,7 @@ export function describeReason(reason: string | null): string {
     queue_full: "the queue was full",
     paused: "the job was paused",
     deleted: "the job was deleted",
+    retired: "the job was missing from its runner's file",
     changed: "the job was changed",
     replaced: "a newer run replaced it",
     requested: "requested by a user",
@@ -62,6 +64,7 @@ export function reasonLabel(reason: string): string {
     queue_full: "queue full",
     paused: "job paused",
     deleted: "job deleted",
+    retired: "job retired",
     changed: "job changed",
     replaced: "replaced",
     requested: "by user",

@@ -2,6 +2,7 @@ import { Button } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
+import { Link } from "react-router";
 import { useChunks } from "../api/chunks";
 import { jobChunks, statsQuery } from "../api/queries";
 import { useSession } from "../api/session";
@@ -53,6 +54,11 @@ export default function Jobs() {
               ? `Filtered from ${count(total, "job")}`
               : count(total, "job")}
         </span>
+        {counts?.retired !== undefined && (
+          <Link to="/jobs?status=retired" style={{ alignSelf: "center" }}>
+            {count(counts.retired, "retired job")}
+          </Link>
+        )}
         <div className="actions">
           <OrderSelect sort={filter.sort} onSort={onSort} />
           <Button

@@ -143,6 +143,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         page = await scoped(request).page(
             JobQuery(
                 statuses=tuple(parameters.status),
+                hide_retired=not parameters.status,  # Older clients reject that status.
                 tags=tuple(parameters.tag),
                 text=parameters.text,
                 kind=parameters.kind,

@@ -55,7 +55,9 @@ class _CheckIn(TypedDict, total=False):
 
 
 class _PollIn(_CheckIn, total=False):
+    retire_others: bool
     schedules_complete: bool
+    """What runners of 0.3.0 send instead. It makes nodes of that version delete the other jobs."""
     allow_schedules: bool
     hostname: _Line
     version: _Line
@@ -128,10 +130,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             "unconfirmed": [{"id": id_, "claim": one} for id_, one in found.unconfirmed.items()],
         }
         if "schedules" in body:  # After the poll, which refuses a copy of the runner.
+            complete = body.get("schedules_complete", False)
             report = await schedules.apply(
                 runner,
                 body["schedules"],
-                complete=body.get("schedules_complete", False),
+                retire=body.get("retire_others", complete),
+                may_delete=complete,
                 address=get_client_address(request),
             )
             work |= {"schedule_errors": _errors_json(report), "schedules_pending": report.pending}

@@ -1,9 +1,10 @@
 """JSON rendering of statistics."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 from tocsin.api.system.schemas import (
     ExecutionCounts,
+    JobCounts,
     JobStatsOut,
     LatenessOut,
     PercentilesOut,
@@ -36,12 +37,7 @@ def stats_json(
     return {
         "window": format_duration(window),
         "since": format_instant(overview.since),
-        "jobs": {
-            "active": stats.jobs.get(JobStatus.ACTIVE, 0),
-            "paused": stats.jobs.get(JobStatus.PAUSED, 0),
-            "completed": stats.jobs.get(JobStatus.COMPLETED, 0),
-            "cancelled": stats.jobs.get(JobStatus.CANCELLED, 0),
-        },
+        "jobs": _job_counts_json(stats.jobs),
         "executions": {
             "pending": stats.pending,
             "claimed": stats.claimed,
@@ -149,3 +145,15 @@ def _render_percentiles(values: Percentiles) -> PercentilesOut:
 
 def _round_optional(value: float | None) -> float | None:
     return None if value is None else round(value, 3)
+
+
+def _job_counts_json(counts: Mapping[JobStatus, int]) -> JobCounts:
+    data: JobCounts = {
+        "active": counts.get(JobStatus.ACTIVE, 0),
+        "paused": counts.get(JobStatus.PAUSED, 0),
+        "completed": counts.get(JobStatus.COMPLETED, 0),
+        "cancelled": counts.get(JobStatus.CANCELLED, 0),
+    }
+    if retired := counts.get(JobStatus.RETIRED):
+        data["retired"] = retired
+    return data

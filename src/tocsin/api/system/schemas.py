@@ -1,6 +1,6 @@
 """Response schemas for statistics and health."""
 
-from typing import Annotated, Literal, TypeAlias
+from typing import Annotated, Literal, NotRequired, TypeAlias
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -15,6 +15,7 @@ class JobCounts(TypedDict):
     paused: int
     completed: int
     cancelled: int
+    retired: NotRequired[int]
 
 
 MissedRuns: TypeAlias = Annotated[

@@ -56,6 +56,7 @@ STATE_STYLES = {
     "active": "green",
     "paused": "yellow",
     "completed": "dim",
+    "retired": "yellow",
     "deleted": "dim",
 }
 

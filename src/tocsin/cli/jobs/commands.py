@@ -79,8 +79,10 @@ def list_jobs(
             "--status",
             "-s",
             metavar="STATUS",
-            help="active, paused, completed or cancelled; repeatable.",
-            autocompletion=complete_choices("active", "paused", "completed", "cancelled"),
+            help="active, paused, completed, cancelled or retired; repeatable.",
+            autocompletion=complete_choices(
+                "active", "paused", "completed", "cancelled", "retired"
+            ),
         ),
     ] = None,
     tag: TagFilter = None,
@@ -113,7 +115,7 @@ def list_jobs(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """List jobs."""
+    """List jobs. Retired ones are shown only with --status retired."""
     params = {
         "text": text,
         "status": status,

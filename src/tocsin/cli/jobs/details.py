@@ -91,7 +91,10 @@ def print_job(job: Item) -> None:
     if retention := [f"{what} {job[field]}" for field, what in kept if job.get(field)]:
         table.add("Retention", ", ".join(retention))
     if runner := job.get("managed_by"):
-        table.add("Defined in", f"the file of the runner {runner}")
+        table.add(
+            "Removed from" if job["status"] == "retired" else "Defined in",
+            f"the file of the runner {runner}",
+        )
     if owner := job.get("owner"):
         table.add("Owner", single_line(owner))
     table.add_links(job)

@@ -26,7 +26,7 @@ SERVER = "server"
 MAX_JOBS = 100_000
 """The maximum number of the server's jobs that are loaded to look for bursts of calls."""
 
-_ENDED_STATUSES = (JobStatus.COMPLETED, JobStatus.CANCELLED)
+_ENDED_STATUSES = (JobStatus.COMPLETED, JobStatus.CANCELLED, JobStatus.RETIRED)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

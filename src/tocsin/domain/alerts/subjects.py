@@ -14,8 +14,6 @@ from tocsin.domain.monitors.model import Monitor
 MAX_DETAIL = 500
 """How many characters of a job's description and of its target an incident keeps."""
 
-_STOPPED = frozenset({JobStatus.PAUSED, JobStatus.CANCELLED})
-
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SubjectInfo:
@@ -108,6 +106,7 @@ def job_info(job: Job) -> SubjectInfo | None:
     if job.status is JobStatus.DELETED:
         return None
     spec = job.spec
+    stopped = job.is_paused or job.status is JobStatus.CANCELLED
     return SubjectInfo(
         kind=SubjectKind.JOB,
         id=job.id,
@@ -121,7 +120,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
         one_off=spec.schedule.is_once,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
-        stopped_at=(job.paused_at or job.updated_at) if job.status in _STOPPED else None,
+        stopped_at=(job.paused_at or job.updated_at) if stopped else None,
     )
 
 

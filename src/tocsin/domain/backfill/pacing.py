@@ -108,7 +108,9 @@ def advance(
 
 
 def is_held(backfill: Backfill, job: Job) -> bool:
-    """Whether the job was paused after the request. As with a trigger, an earlier pause is moot."""
+    """Whether the job is retired, or was paused after the request. An earlier pause is moot."""
+    if job.status is JobStatus.RETIRED:
+        return True
     return job.status is JobStatus.PAUSED and backfill.job_version < (job.paused_version or 0)
 
 

@@ -79,7 +79,7 @@ PROBLEM_KINDS: dict[str, ProblemKind] = {}
 def job_of_component(name: str) -> str | None:
     """Return the name of the job that a component such as ``backfill/load`` belongs to, if any."""
     component, _, job = name.partition("/")
-    return job if component == BACKFILL_FAILING.component else None
+    return job if component in {BACKFILL_FAILING.component, JOB_RETIRED.component} else None
 
 
 def _register(name: str, component: str, *, critical: bool, after: Millis = 0) -> ProblemKind:
@@ -93,6 +93,7 @@ RUNNER_OFFLINE = _register("runner_offline", "runner", critical=True, after=MINU
 RUNNER_FILE_REJECTED = _register("runner_file_rejected", "runner", critical=True)
 RUNNER_CLONED = _register("runner_cloned", "runner", critical=True)
 RUNNER_CLOCK = _register("runner_clock", "runner", critical=False)
+JOB_RETIRED = _register("job_retired", "schedule", critical=False, after=MINUTE)
 
 LIMIT_NEAR = _register("limit_near", "limit", critical=False)
 CALENDAR_ENDING = _register("calendar_ending", "calendar", critical=False)

@@ -54,9 +54,10 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             name,
             namespace=runner.namespace,
             host=host,
-            cause=f"The runner rejected {'; '.join(runner.host.config_error.splitlines())}",
-            remedy=f"Correct the file on {host or 'its host'}; `tocsin runner --check` tests it. "
-            "The runner rereads it by itself. Until then, the last accepted version is in force.",
+            cause=f"Rejected: {'; '.join(runner.host.config_error.splitlines())}",
+            remedy=f"Correct this on {host or 'the host'}, or on the server if it says so; the "
+            "runner tries again by itself. Until then, the rejected change has no effect. Other "
+            "changes apply.",
         )
     if clones := ", ".join(clone_hosts(runner, now)):
         yield RUNNER_CLONED.problem(

@@ -57,7 +57,7 @@ async def _find_descendants(
     while unvisited:
         parent_id = unvisited.pop()
         for child in await store.list_children(parent_id, limit=MAX_DOWNSTREAM + 1):
-            if child.status is JobStatus.CANCELLED:
+            if child.status in {JobStatus.CANCELLED, JobStatus.RETIRED}:
                 continue
             if not scope.can_see(child):
                 raise Forbidden("a downstream job has none of the tags that this key is limited to")

@@ -14,6 +14,7 @@ from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.formats import BACKFILL
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.lifecycle import reject_retired
 from tocsin.domain.parameters import with_defaults
 from tocsin.domain.redaction import mask_sensitive
 from tocsin.services.backfills.downstream import JobPeriods, select_downstream
@@ -172,6 +173,7 @@ class BackfillService(AuditedService):
 
     async def _select(self, view: JobView, fields: BackfillIn) -> Selection:
         job, schedule, now = view.job, view.job.spec.schedule, self._now()
+        reject_retired(job)
         if job.status is JobStatus.CANCELLED:
             raise Conflict(f"job {job.name!r} is cancelled and no longer runs", code="wrong_status")
         if schedule.is_on_demand:

@@ -190,4 +190,8 @@ def _already_retried_error(execution: Execution, retry: Execution) -> Conflict:
 
 def is_runnable(job: Job | None) -> bool:
     """Whether a job exists and accepts new executions."""
-    return job is not None and job.status not in (JobStatus.DELETED, JobStatus.CANCELLED)
+    return job is not None and job.status not in (
+        JobStatus.DELETED,
+        JobStatus.CANCELLED,
+        JobStatus.RETIRED,
+    )

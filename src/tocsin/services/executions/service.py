@@ -322,7 +322,9 @@ class ExecutionService(AuditedService):
             added = await self._store.add_execution(
                 execution, admit=admit, now=now, known=known, request=request, audit=[entry]
             )
-        except Conflict:
+        except Conflict as error:
+            if error.code == "wrong_status":
+                raise
             raise Conflict(
                 f"job {execution.job_name!r} is cancelled; give it a schedule with PATCH to make "
                 "it active again",

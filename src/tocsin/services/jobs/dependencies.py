@@ -1,7 +1,7 @@
 """Validation of a job's ``after`` and ``wait``, and the order in which related jobs are saved."""
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
@@ -154,9 +154,12 @@ class ParentFinder:
             more_children=len(children) > MAX_LISTED_CHILDREN,
         )
 
-    async def require_no_children(self, parent: Job | Monitor) -> None:
-        """Raise ``Conflict`` if a job or monitor that is to be deleted has children."""
-        if children := await self._store.list_children(parent.id, limit=MAX_NAMED + 1):
+    async def require_no_children(
+        self, parent: Job | Monitor, *, besides: Collection[str] = ()
+    ) -> None:
+        """Raise ``Conflict`` if a parent that is to be deleted has children besides these ids."""
+        found = await self._store.list_children(parent.id, limit=len(besides) + MAX_NAMED + 1)
+        if children := [child for child in found if child.id not in besides]:
             names = sorted(one.name for one in children if self._can_see(one))
             raise used_parent_error(parent.name, names)
 

@@ -1,7 +1,7 @@
 """Who may change a job that a runner maintains from its file."""
 
 from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.job import Job
+from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import require_object
@@ -11,16 +11,13 @@ from tocsin.store.port import RunnerReader
 async def require_maintainer(store: RunnerReader, scope: CallerScope, job: Job) -> None:
     """Raise ``Conflict`` unless the caller may edit, cancel or delete a job.
 
-    A runner may change only jobs that run a named command on it alone. Others may not change a job
-    while its runner would undo that.
+    Nobody else may change a job while its runner would undo that.
     """
-    target, manager = job.spec.target, job.spec.managed_by
-    command = target.command if isinstance(target, CommandTarget) and not target.shell else None
+    manager, command = job.spec.managed_by, _named_command(job)
     if scope.runner is not None:
-        own = isinstance(target, CommandTarget) and target.runner == (scope.runner,)
-        if not (own and command and job.name == managed_job_name(scope.runner, command)):
+        if not may_maintain(scope.runner, job):
             raise Conflict(f"another job is named {job.name}; rename that job, or the command")
-    elif manager is not None:
+    elif manager is not None and job.status is not JobStatus.RETIRED:
         for runner in await store.list_runners(job.namespace, name=manager):
             if runner.allow_schedules and command in runner.host.commands:
                 raise Conflict(
@@ -28,6 +25,18 @@ async def require_maintainer(store: RunnerReader, scope: CallerScope, job: Job) 
                     f"{manager}; change or remove it there, or pause the job here",
                     code="managed_by_runner",
                 )
+
+
+def may_maintain(runner: str, job: Job) -> bool:
+    """Whether a job runs a named command on one runner alone, and is named after both."""
+    target, command = job.spec.target, _named_command(job)
+    own = isinstance(target, CommandTarget) and target.runner == (runner,)
+    return own and command is not None and job.name == managed_job_name(runner, command)
+
+
+def _named_command(job: Job) -> str | None:
+    target = job.spec.target
+    return target.command if isinstance(target, CommandTarget) and not target.shell else None
 
 
 def split_paused(data: object) -> tuple[object, bool]:

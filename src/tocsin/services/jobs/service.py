@@ -1,6 +1,6 @@
 """Operations on jobs."""
 
-from collections.abc import Awaitable, Callable, Iterable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
 from typing import Any, Self, TypeAlias
 
@@ -17,7 +17,7 @@ from tocsin.domain.formats import SKIP, TIMED_PAUSE
 from tocsin.domain.instant import MINUTE, Millis, format_optional
 from tocsin.domain.job import Job, JobSpec, JobStatus, Json, same_spec
 from tocsin.domain.lifecycle import JobChange, JobDefinition
-from tocsin.domain.runner_warnings import runner_warning, wanted_command
+from tocsin.domain.runner_warnings import describe_retirement, runner_warning, wanted_command
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
@@ -37,7 +37,12 @@ from tocsin.services.jobs.creation import (
     name_mismatch_error,
 )
 from tocsin.services.jobs.definitions import JobDefaults, merge_patch, read_definition
-from tocsin.services.jobs.dependencies import ParentFinder, Relatives, require_inherited_interval
+from tocsin.services.jobs.dependencies import (
+    ParentFinder,
+    Relatives,
+    parent_job_names,
+    require_inherited_interval,
+)
 from tocsin.services.jobs.frequency import require_min_interval
 from tocsin.services.jobs.limits import LimitCache
 from tocsin.services.jobs.managed import require_maintainer, split_paused
@@ -123,11 +128,19 @@ class JobService(AuditedService):
 
     # --- reading
 
-    async def find_warnings(self, jobs: Iterable[Job]) -> dict[str, str]:
+    async def find_warnings(self, jobs: Sequence[Job]) -> dict[str, str]:
         """Return, by job id, why valid jobs cannot run, such as an unknown runner or command."""
         commands = {job.id: target for job in jobs if (target := wanted_command(job))}
         runners = await self._store.list_runners(self._scope.namespace) if commands else ()
         found = {key: runner_warning(target, runners) for key, target in commands.items()}
+        names = sorted({name for job in jobs for name in parent_job_names(job.spec)})
+        parents = await self.find_by_refs(names) if names else {}
+        for job in jobs:
+            for needed in (*map(parents.get, parent_job_names(job.spec)), job):
+                if needed is not None and needed.status is JobStatus.RETIRED:
+                    found[job.id] = "its parent " * (needed is not job) + describe_retirement(
+                        needed
+                    )
         return {key: warning for key, warning in found.items() if warning}
 
     async def get(self, ref: str) -> JobView:
@@ -345,6 +358,33 @@ class JobService(AuditedService):
             self._bus.publish(ExecutionsChanged(executions=ended))
         return view
 
+    async def retire(self, ref: str) -> None:
+        """Retire a job that has left its runner's file; idempotent."""
+
+        async def decide(view: JobView, now: Millis) -> JobChange | None:
+            await require_maintainer(self._store, self._scope, view.job)
+            return lifecycle.plan_retire(view, now=now)
+
+        await self._change_with_retry(ref, None, decide, "job.retire")
+
+    async def delete_with_runner(
+        self, runner: str, views: Sequence[JobView], entry: AuditEntry
+    ) -> None:
+        """Delete a runner and its jobs, all or none; raises ``Conflict`` if a job has to stay."""
+        now, ids = self._now(), {view.job.id for view in views}
+        for view in views:
+            await ParentFinder(self._store, self._scope).require_no_children(view.job, besides=ids)
+        changes = [lifecycle.plan_delete(view, now=now) for view in views]
+        audit = [
+            self._audit_entry(view.job, change.job, "job.delete")
+            for view, change in zip(views, changes, strict=True)
+        ]
+        ended = await self._store.delete_runner(
+            self._scope.namespace, runner, deletions=changes, audit=[entry, *audit]
+        )
+        for change in changes:
+            self._publish_change(change, ended[change.job.id])
+
     async def delete(self, ref: str, *, match: VersionCondition | None = None) -> None:
         """Delete a job. Its executions are kept until the retention period ends."""
 
@@ -438,8 +478,7 @@ class JobService(AuditedService):
         self._scope.require_target(view.job.spec.target)
         self._scope.require_target(definition.spec.target)
         last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
-        edit = lifecycle.plan_edit(view, definition, now=now, last_planned=last, wake=wake)
-        return edit and runner_jobs.follow_file_pause(view, edit, now=now, last_planned=last)
+        return runner_jobs.plan_edit(view, definition, now=now, last_planned=last, wake=wake)
 
     async def _validate_edit(self, job: Job, data: object, now: Millis) -> JobDefinition:
         await require_maintainer(self._store, self._scope, job)

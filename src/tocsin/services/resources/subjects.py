@@ -109,7 +109,7 @@ class JobHandler(Handler[Job]):
                     assert isinstance(outcome, TocsinError)  # noqa: S101  # others are raised
                     step.fail(outcome)
         saved = [(step, step.after.stored) for step in steps if step.after]
-        warnings = await self._jobs.find_warnings(job for _, job in saved)
+        warnings = await self._jobs.find_warnings([job for _, job in saved])
         for step, job in saved:
             step.warning = step.warning or warnings.get(job.id)
 

@@ -194,12 +194,14 @@ class RunnerService(AuditedService):
         return after
 
     async def remove(self, name: str) -> None:
-        """Remove a runner and the jobs that it maintains, and end its runs; raises ``NotFound``."""
+        """Remove a runner and the jobs that it maintains, and end its runs.
+
+        Raises ``NotFound``, or ``Conflict`` if another job waits for one of them.
+        """
         before = await self.get(name)
         entry = self._audit_entry("runner.delete", name, before=before)
-        await self._store.delete_runner(before.namespace, name, audit=[entry])
+        await self._schedules.delete_runner(before, self._scope, entry)
         self._changed(before)
-        await self._schedules.delete_jobs(before, self._scope)
         await self._removed(before)
 
     async def _require_exclusive_names(self, runner: Runner) -> None:

@@ -1,14 +1,15 @@
 """The jobs that runners maintain from the schedules in their files."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Any
 
 from msgspec.structs import replace
 
 from tocsin.domain.access import UNLIMITED
-from tocsin.domain.audit import Actor
+from tocsin.domain.audit import Actor, AuditEntry
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -17,15 +18,17 @@ from tocsin.domain.errors import (
     InvalidInput,
     NotFound,
 )
-from tocsin.domain.job import Job
+from tocsin.domain.formats import FILE_PAUSE, RETIREMENT
+from tocsin.domain.job import JobStatus
 from tocsin.domain.runners import Runner
-from tocsin.services.common.ids import is_name
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.jobs.managed import managed_job_name
+from tocsin.services.common.upgrades import UpgradeGuard
+from tocsin.services.jobs.dependencies import parents_first
+from tocsin.services.jobs.managed import managed_job_name, may_maintain
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, Result, UpsertedJob
-from tocsin.standalone.runner.config import JOB_KEYS, TARGET_KEYS
-from tocsin.store.port import JobQuery
+from tocsin.services.runners.definitions import build_definition
+from tocsin.store.port import JobQuery, JobView
 
 MAX_CHANGES = 50
 """Jobs that one poll changes. The runner takes its runs in between, and then sends the rest."""
@@ -43,13 +46,18 @@ class ScheduleReport:
     """What became of a runner's schedules."""
 
     errors: list[tuple[str, FieldProblem]] = field(default_factory=list)
-    """Each problem with its command, which is empty if all schedules are refused."""
+    """Each problem with its command, which is empty if the files have no such command."""
     descriptions: dict[str, str] = field(default_factory=dict)
     """Each valid schedule in words."""
     stored: dict[str, str] = field(default_factory=dict)
     """The status of each job that was already stored as its command defines it."""
-    pending: bool = False
-    """Whether changes are left for the next poll."""
+    changes: int = 0
+    """The number of jobs that were stored."""
+
+    @property
+    def pending(self) -> bool:
+        """Whether further changes are left for the next poll."""
+        return self.changes >= MAX_CHANGES
 
     def refuse(self, command: str, error: Exception) -> None:
         """Record why a command's job was not stored."""
@@ -62,50 +70,80 @@ class ScheduleReport:
 class ScheduleService:
     """Makes a runner's jobs equal to its schedules. A refused schedule leaves its job as it is."""
 
-    def __init__(self, jobs: JobService, draft: Callable[[CallerScope], JobService]) -> None:
+    def __init__(
+        self,
+        jobs: JobService,
+        draft: Callable[[CallerScope], JobService],
+        load_guard: Callable[[], Awaitable[UpgradeGuard]],
+    ) -> None:
         self._jobs = jobs
         self._draft = draft
+        self._load_guard = load_guard
 
     async def check(self, runner: Runner, schedules: Schedules) -> ScheduleReport:
         """Validate schedules, and store nothing."""
         return (await self._compare(runner, schedules))[0]
 
     async def apply(
-        self, runner: Runner, schedules: Schedules, *, complete: bool, address: str | None
+        self,
+        runner: Runner,
+        schedules: Schedules,
+        *,
+        retire: bool,
+        may_delete: bool,
+        address: str | None,
     ) -> ScheduleReport:
-        """Create and update jobs; if the schedules are ``complete``, delete the runner's others."""
+        """Create and update jobs, and ``retire`` the runner's others.
+
+        Beside nodes that cannot read a retired job, ``may_delete`` deletes it, as those nodes do.
+        """
         jobs = self._jobs.with_scope(_runner_scope(runner, address))
         report, changed = await self._compare(runner, schedules)
-        removed: list[Job] = []
-        if complete and runner.allow_schedules:
+        if retire and runner.allow_schedules:
             names = {managed_job_name(runner.name, command) for command in schedules}
-            removed = [job for job in await _list_jobs(jobs, runner) if job.name not in names]
-        for job in removed[:MAX_CHANGES]:
-            with suppress(NotFound):
-                await jobs.delete(job.id)
-        stored = 0
-        for command, definition in list(changed.items())[:MAX_CHANGES]:
+            for view in await _list_jobs(jobs, runner):
+                job = view.job
+                if job.name in names or job.status is JobStatus.RETIRED or report.pending:
+                    continue
+                try:
+                    await self._retire(jobs, job.id, may_delete=may_delete)
+                    report.changes += 1
+                except (InvalidInput, NotFound, Conflict, CapacityExceeded) as error:
+                    reason = error.problems[0].message if isinstance(error, InvalidInput) else error
+                    report.refuse("", Conflict(f"{job.name} is still scheduled: {reason}"))
+        commands = list(changed)
+        for index in chain(*parents_first(list(changed.values()))[0]):
+            if report.pending:
+                break
+            definition = changed[commands[index]]
             try:
                 await jobs.put(definition["name"], definition)
-                stored += 1
+                report.changes += 1
             except (InvalidInput, Forbidden, Conflict, CapacityExceeded) as error:
-                report.refuse(command, error)
-        report.pending = len(removed) > MAX_CHANGES or (stored > 0 and len(changed) > MAX_CHANGES)
+                report.refuse(commands[index], error)
         return report
+
+    async def _retire(self, jobs: JobService, job_id: str, *, may_delete: bool) -> None:
+        try:
+            (await self._load_guard()).require([RETIREMENT])
+        except InvalidInput:
+            if not may_delete:
+                raise
+            await jobs.delete(job_id)
+        else:
+            await jobs.retire(job_id)
 
     async def release_jobs(self, runner: Runner, scope: CallerScope) -> None:
         """Make ordinary jobs of those of a runner that may no longer maintain them."""
         jobs = self._jobs.with_scope(replace(scope, grant=UNLIMITED))
-        for job in await _list_jobs(jobs, runner):
+        for view in await _list_jobs(jobs, runner):
             with suppress(NotFound, InvalidInput):  # It is released by its next edit.
-                await jobs.patch(job.id, {})
+                await jobs.patch(view.job.id, {})
 
-    async def delete_jobs(self, runner: Runner, scope: CallerScope) -> None:
-        """Delete the jobs of a runner that was removed."""
-        jobs = self._jobs.with_scope(replace(scope, grant=UNLIMITED))
-        for job in await _list_jobs(jobs, runner):
-            with suppress(NotFound):
-                await jobs.delete(job.id)
+    async def delete_runner(self, runner: Runner, scope: CallerScope, entry: AuditEntry) -> None:
+        """Delete a runner and its jobs; if that raises ``Conflict``, nothing has changed."""
+        views = await _list_jobs(self._jobs.with_scope(replace(scope, grant=UNLIMITED)), runner)
+        await self._jobs.with_scope(scope).delete_with_runner(runner.name, views, entry)
 
     async def _compare(
         self, runner: Runner, schedules: Schedules
@@ -116,13 +154,21 @@ class ScheduleService:
             remedy = f"an admin can allow them: tocsin runners allow-schedules {runner.name}"
             report.refuse("", Forbidden(f"this runner's schedules are not in force; {remedy}"))
             return report, {}
-        for command, fields in schedules.items():
-            try:
-                definitions[command] = _build_definition(runner, command, fields)
-            except InvalidInput as error:
-                report.refuse(command, error)
         scope = _runner_scope(runner, None)
         drafted = self._draft(scope).with_scope(scope)
+        names = {managed_job_name(runner.name, command) for command in schedules}
+        stored = await drafted.find_by_refs(sorted(names))
+        siblings = names - {
+            job.name for job in stored.values() if not may_maintain(runner.name, job)
+        }
+        guard = await self._load_guard()
+        for command, fields in schedules.items():
+            try:
+                if fields.get("paused"):
+                    guard.require([FILE_PAUSE])
+                definitions[command] = build_definition(runner.name, command, fields, siblings)
+            except InvalidInput as error:
+                report.refuse(command, error)
         outcomes = await JobUpserter(drafted).put(list(definitions.values()))
         for command, outcome in zip(definitions, outcomes, strict=True):
             if isinstance(outcome, UpsertedJob):
@@ -141,28 +187,13 @@ def _runner_scope(runner: Runner, address: str | None) -> CallerScope:
     return CallerScope(namespace=runner.namespace, actor=actor, address=address)
 
 
-def _build_definition(runner: Runner, command: str, fields: Mapping[str, Any]) -> dict[str, Any]:
-    """Build a job for one host and named command. No field of it can name a secret."""
-    name = managed_job_name(runner.name, command)
-    if not is_name(name):
-        raise InvalidInput.of("", f"the job's name {name} has over 100 characters; shorten it")
-    for key in fields.keys() - {*JOB_KEYS, *TARGET_KEYS}:
-        raise InvalidInput.of(key[:100], "is not a field that this server takes from a runner")
-    target = {key: fields[key] for key in TARGET_KEYS if key in fields}
-    return {
-        **{key: fields[key] for key in JOB_KEYS if key in fields},
-        "name": name,
-        "target": {**target, "command": command, "runner": [runner.name]},
-    }
-
-
-async def _list_jobs(jobs: JobService, runner: Runner) -> list[Job]:
+async def _list_jobs(jobs: JobService, runner: Runner) -> list[JobView]:
     """List the jobs that a runner maintains, which are adjacent in the index of names."""
     prefix = managed_job_name(runner.name, "")
-    found: list[Job] = []
+    found: list[JobView] = []
     page = await jobs.page(JobQuery(cursor=(prefix, _LOWEST_ID)))
     while True:
-        found += [one.job for one in page.items if one.job.spec.managed_by == runner.name]
+        found += [view for view in page.items if view.job.spec.managed_by == runner.name]
         if page.next is None or not page.items[-1].job.name.startswith(prefix):
             return found
         page = await jobs.page(JobQuery(cursor=page.next))

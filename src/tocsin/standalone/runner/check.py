@@ -42,7 +42,7 @@ def check_files(files: ConfigFiles, find_settings: Callable[[], ConnectionSettin
     if not commands and not problems:
         print(f"{files.path} has no commands")
     for name, command in commands.items():
-        if command.job and "schedule" not in command.job:
+        if command.job and not command.has_job:
             print(f"{name} has no schedule, so these have no effect: {', '.join(command.job)}")
     for variable in files.config.secret_env:
         if not any(

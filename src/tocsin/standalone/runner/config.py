@@ -20,6 +20,7 @@ MAX_COMMANDS = 2_000
 JOB_KEYS = (
     *("schedule", "description", "overlap", "misfire", "retry", "delivery", "pool", "tags"),
     *("owner", "links", "metadata", "notify_output", "retention", "success_retention", "paused"),
+    *("after", "wait"),
 )
 TARGET_KEYS = (
     *("start_timeout", "heartbeat_timeout", "on_silence", "success_keywords", "failure_keywords"),
@@ -55,7 +56,12 @@ class Command(NamedTuple):
     allow_env: tuple[str, ...] = ()
     allow_stdin: bool = False
     job: dict[str, Any] = {}  # noqa: RUF012  # never changed
-    """The schedule and policies as JSON. The runner maintains a job if there is a schedule."""
+    """The schedule and policies as JSON."""
+
+    @property
+    def has_job(self) -> bool:
+        """Whether the runner maintains a job for the command."""
+        return "schedule" in self.job or "after" in self.job
 
     def allows_variable(self, name: str) -> bool:
         """Return whether a job may set a variable."""

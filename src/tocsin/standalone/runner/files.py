@@ -33,11 +33,6 @@ class ConfigFiles:
         self._version: object = None
         self._copy: tuple[Path, int] | None = None
 
-    @property
-    def is_complete(self) -> bool:
-        """Whether the commands of every file are known, so that an absent one was removed."""
-        return self._accepted.keys() >= {str(self.path), *self.errors}
-
     def is_accepted(self, path: Path) -> bool:
         """Return whether some version of a file is in force."""
         return str(path) in self._accepted

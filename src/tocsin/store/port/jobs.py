@@ -42,6 +42,7 @@ class JobQuery:
     namespace: str = "default"
     statuses: tuple[JobStatus, ...] = ()
     """Matched against ``JobView.status``."""
+    hide_retired: bool = False
     tags: tuple[str, ...] = ()
     """A job must have all of these tags."""
     any_tags: tuple[str, ...] | None = None

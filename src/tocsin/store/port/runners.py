@@ -4,7 +4,9 @@ from collections.abc import Collection, Mapping, Sequence
 from typing import Protocol
 
 from tocsin.domain.audit import AuditEntry
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
+from tocsin.domain.lifecycle import JobChange
 from tocsin.domain.runners import Runner, RunnerHost
 
 
@@ -56,9 +58,17 @@ class RunnerStore(RunnerReader, Protocol):
         """Drain a runner as of ``at``, or resume it with ``None``; ``None`` if it is unknown."""
 
     async def delete_runner(
-        self, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
-    ) -> bool:
-        """Delete a runner; return whether it existed."""
+        self,
+        namespace: str,
+        name: str,
+        *,
+        deletions: Sequence[JobChange] = (),
+        audit: Sequence[AuditEntry] = (),
+    ) -> Mapping[str, Sequence[Execution]]:
+        """Delete a runner and its jobs; return the executions that this ended, by job id.
+
+        Raises ``Conflict``, and changes nothing, if a job has changed or has another child.
+        """
 
     async def admit_runner(self, key_hash: str, host: RunnerHost, now: Millis) -> Runner | None:
         """Lock a runner, apply ``admit_instance``, and return it; ``None`` for an unknown key.

@@ -25,6 +25,7 @@ from tocsin.store.sql.tables import (
     NOT_DELETED,
     NOT_ONE_OFF,
     PAUSED_OR_CANCELLED,
+    RETIRED,
     health,
     jobs,
     timers,
@@ -76,6 +77,8 @@ def build_filter(conn: Connection, query: JobQuery) -> JobFilter | None:
     conditions: list[Any] = [jobs.c.namespace == query.namespace]
     if JobStatus.DELETED not in statuses:
         conditions.append(text(NOT_DELETED))
+    if query.hide_retired:
+        conditions.append(text(f"NOT jobs.{RETIRED}"))
     if statuses and statuses != set(JobStatus):
         counts, shown = _count_by_status(conn, query)
         if JobStatus.DELETED not in statuses and not any(map(counts.get, statuses)):
@@ -129,6 +132,8 @@ def _list_candidates(query: JobQuery) -> Iterator[Candidates]:
             select_ids("jobs_set_aside", text(PAUSED_OR_CANCELLED), jobs.c.status == status.value)
             for status in sorted(statuses & {JobStatus.PAUSED, JobStatus.CANCELLED})
         ]
+        if JobStatus.RETIRED in statuses:
+            parts.append(select_ids("jobs_retired", text(RETIRED)))
         if JobStatus.ACTIVE in statuses:
             parts += [_WITH_TIMER, select_kind(OnDemand.name), WITH_UNFINISHED_RUN]
         yield Candidates([*parts, *deleted])

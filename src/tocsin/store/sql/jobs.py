@@ -293,11 +293,12 @@ class SqlJobs(StoreBase, JobStore):
         """Update alerts after a job is edited, paused, cancelled or deleted.
 
         A job that a rule pauses stays in its incident until it is resumed and has succeeded.
+        A retirement and its end leave an incident as it is.
         """
         sign = _SET_ASIDE.get(job.status)
-        if sign is None or job.status is was:
+        if sign is None or job.status is was or (was is JobStatus.RETIRED and job.is_paused):
             is_down = request_subject_review(conn, job.id)
-            resumed = is_down and was is JobStatus.PAUSED and sign is None
+            resumed = is_down and was is JobStatus.PAUSED and not job.is_paused
             if resumed:
                 request_checks(conn, [job.id], now)  # It may have succeeded during the pause.
             if resumed or (not is_down and is_job_failing(conn, job.id)):

@@ -9,13 +9,17 @@ from sqlalchemy import ColumnElement, Connection, Row, bindparam, delete, func, 
 from typing_extensions import override
 
 from tocsin.domain.audit import AuditEntry
+from tocsin.domain.errors import Conflict
+from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
+from tocsin.domain.lifecycle import JobChange
 from tocsin.domain.runner_instances import admit_instance, instance_id
 from tocsin.domain.runners import Instances, Runner, RunnerHost
 from tocsin.store.port.runners import RunnerStore
 from tocsin.store.sql.audit import write_audit
-from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.base import read_transaction, write_transaction
 from tocsin.store.sql.ids import sorted_chunks
+from tocsin.store.sql.jobs import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.rows import dump_json, load_json, sanitize_text
 from tocsin.store.sql.tables import runners
 from tocsin.store.sql.upsert import insert_if_new
@@ -23,7 +27,7 @@ from tocsin.store.sql.upsert import insert_if_new
 _BY_KEYS = select(runners).where(runners.c.key_hash.in_(bindparam("key_hashes", expanding=True)))
 
 
-class SqlRunners(StoreBase, RunnerStore):
+class SqlRunners(SqlJobs, RunnerStore):
     """The SQL implementation of ``RunnerStore``."""
 
     @override
@@ -127,12 +131,34 @@ class SqlRunners(StoreBase, RunnerStore):
     @override
     @write_transaction
     def delete_runner(
-        self, conn: Connection, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
-    ) -> bool:
+        self,
+        conn: Connection,
+        namespace: str,
+        name: str,
+        *,
+        deletions: Sequence[JobChange] = (),
+        audit: Sequence[AuditEntry] = (),
+    ) -> Mapping[str, Sequence[Execution]]:
         found = conn.execute(delete(runners).where(_has_name(namespace, name))).rowcount == 1
-        if found:
+        ended = {}
+        for change in sorted(deletions, key=lambda change: change.job.id):
+            job = change.job
+            executions = self._change_job(
+                conn,
+                job,
+                if_version=job.version - 1,
+                timer=None,
+                limits=NO_STORAGE_LIMITS,
+                cancel_waiting=change.cancel_waiting,
+                closing=change.closing,
+                now=job.updated_at,
+            )
+            if executions is None:
+                raise Conflict(f"job {job.name!r} has just changed; try again", code="contended")
+            ended[job.id] = executions
+        if found or ended:
             write_audit(conn, self._statements, audit)
-        return found
+        return ended
 
     @override
     @write_transaction

@@ -41,6 +41,7 @@ CACHED_FREQUENT_JOBS = 100_000
 
 class SqlStore(
     SqlDependencies,
+    SqlRunners,
     SqlJobs,
     SqlExecutions,
     SqlHooks,
@@ -55,7 +56,6 @@ class SqlStore(
     SqlDocuments,
     SqlCalendars,
     SqlPools,
-    SqlRunners,
     SqlSecrets,
     SqlSearch,
     SqlAccess,

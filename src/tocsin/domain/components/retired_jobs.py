@@ -1,0 +1,30 @@
+"""The problem of a job that has left its runner's file, which may have been an accident."""
+
+from msgspec.structs import replace
+
+from tocsin.domain.components.problem import JOB_RETIRED, Problem
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.job import Job, JobStatus
+
+REPORTED_FOR: Millis = DAY
+"""After this long, a retirement is taken to be intended."""
+
+
+def check_retirement(job: Job, now: Millis) -> Problem | None:
+    """Return the problem of a job that was retired recently, and would otherwise still run."""
+    since, schedule = job.spec.retired_at or 0, job.spec.schedule
+    if job.status is not JobStatus.RETIRED or now - since >= REPORTED_FOR:
+        return None
+    has_ended = not schedule.is_on_demand and schedule.next_after(since) is None
+    if has_ended or (job.is_paused and job.paused_until is None):
+        return None
+    problem = JOB_RETIRED.problem(
+        job.name,
+        namespace=job.namespace,
+        since=since,
+        cause=f"The files of the runner {job.spec.managed_by} no longer schedule the job, so it "
+        "does not run, nor does any job that waits for it",
+        remedy="If that is a mistake, restore the command, and the job continues. Otherwise close "
+        f"this incident, or run `tocsin jobs delete {job.name}`.",
+    )
+    return replace(problem, tags=job.spec.tags)

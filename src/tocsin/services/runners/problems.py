@@ -1,0 +1,54 @@
+"""The check of runners and their retired jobs."""
+
+from collections.abc import Sequence
+from typing import Protocol
+
+from msgspec.structs import replace
+
+from tocsin.domain.components.problem import JOB_RETIRED, Problem
+from tocsin.domain.components.retired_jobs import check_retirement
+from tocsin.domain.components.runners import check_runners
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import JobStatus
+from tocsin.store.port import JobQuery, JobSort, JobStore, RunnerReader
+
+MAX_RETIRED = 500
+"""How many of a namespace's retired jobs are examined, newest first."""
+
+
+class _Store(JobStore, RunnerReader, Protocol): ...
+
+
+async def find_runner_problems(
+    store: _Store, known: Sequence[Problem], now: Millis
+) -> list[Problem]:
+    """Return the problems of runners, and those of the jobs that have left their files."""
+    runners = await store.list_runners(None)
+    found = list(check_runners(runners, known, now))
+    reported = [problem for problem in known if problem.kind == JOB_RETIRED.name]
+    namespaces = {runner.namespace for runner in runners if runner.allow_schedules}
+    namespaces.update(problem.namespace for problem in reported if problem.namespace)
+    for namespace in sorted(namespaces):
+        own = [problem for problem in reported if problem.namespace == namespace]
+        found += await _check_retired_jobs(store, namespace, own, now)
+    return found
+
+
+async def _check_retired_jobs(
+    store: JobStore, namespace: str, known: Sequence[Problem], now: Millis
+) -> list[Problem]:
+    query = JobQuery(
+        namespace=namespace,
+        statuses=(JobStatus.RETIRED,),
+        sort=JobSort.UPDATED,
+        descending=True,
+        limit=MAX_RETIRED,
+        now=now,
+    )
+    jobs = await store.find_jobs(namespace, [problem.name for problem in known]) if known else {}
+    jobs |= {view.job.name: view.job for view in (await store.list_jobs(query)).items}
+    found = {name: problem for name, job in jobs.items() if (problem := check_retirement(job, now))}
+    for problem in known:  # Only a job that has returned is a recovery.
+        if problem.name not in jobs or jobs[problem.name].status is JobStatus.RETIRED:
+            found.setdefault(problem.name, replace(problem, dismissed=True))
+    return list(found.values())
