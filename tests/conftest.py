@@ -29,6 +29,9 @@ gc.set_threshold(50_000, 5, 20)
 # Rich takes a second to render the traceback of a logged exception.
 structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.plain_traceback
 
+# Failed assertions in these helper modules show their values, as those in test files do.
+pytest.register_assert_rewrite("tests.aged", "tests.api", "tests.cli", "tests.security")
+
 Tocsin.forked = True
 
 SLOWER_STORES = ("postgres", "replicated")

@@ -232,7 +232,7 @@ class TestParameters:
         assert problems == [("dry_run", "unknown_parameter")]
 
 
-class TestAccidents:
+class TestStoreErrors:
     @staticmethod
     def failing(error: Exception) -> InMemory:
         async def fail(_: str) -> None:
