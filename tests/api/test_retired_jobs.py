@@ -6,7 +6,7 @@ import pytest
 
 from tests.api.commands import RUNNERS, lab, quick
 from tests.api.harness import JOB, JOBS
-from tests.api.test_runner_schedules import BACKUP, NIGHTLY, allow, allowed, errors, names, send
+from tests.api.runner_schedules import BACKUP, NIGHTLY, allow, allowed, errors, names, send
 from tests.support import build
 from tocsin.domain.instant import DAY, HOUR, MINUTE, format_instant, parse_instant
 from tocsin.services.jobs.dependencies import ParentFinder

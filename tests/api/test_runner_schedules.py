@@ -5,6 +5,7 @@ import pytest
 from tests.api.commands import RUNNERS, lab, quick
 from tests.api.harness import JOB, JOBS
 from tests.api.plans import send as send_files
+from tests.api.runner_schedules import BACKUP, NIGHTLY, allow, allowed, errors, names, send
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import format_instant
 from tocsin.services.common.versions import VersionCondition
@@ -14,35 +15,6 @@ from tocsin.services.runners.schedules import MAX_CHANGES
 from tocsin.standalone.runner.config import JOB_KEYS, TARGET_KEYS
 
 __all__ = ["lab", "quick"]
-
-NIGHTLY = {"schedule": {"cron": "0 2 * * *"}}
-BACKUP = f"{JOBS}/db-1.backup"
-
-
-async def allowed(lab, name="db-1", namespace="default"):
-    runner = await lab.runner(name, namespace=namespace)
-    await allow(lab, True, name, namespace)
-    return runner
-
-
-async def allow(lab, value, name="db-1", namespace="default", status=200):
-    body, where = {"allow_schedules": value}, {"namespace": namespace}
-    return await lab.api.ask("PATCH", f"{RUNNERS}/{name}", json=body, params=where, status=status)
-
-
-async def send(runner, complete=True, **schedules):
-    body = {**runner.host, "commands": list(schedules), "capacity": 0, "wait": 0}
-    body |= {"schedules": schedules, "retire_others": complete}
-    return await runner.post("poll", json=body)
-
-
-async def errors(runner, **schedules):
-    found = (await send(runner, **schedules))["schedule_errors"]
-    return [f"{one['command']} {one['field']}: {one['message']}" for one in found]
-
-
-async def names(lab, **params):
-    return [job["name"] for job in (await lab.api.get(JOBS, limit=500, **params))["items"]]
 
 
 def test_the_file_can_set_every_policy_of_a_job():

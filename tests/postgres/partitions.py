@@ -8,6 +8,8 @@ from tocsin.domain.job import Job
 from tocsin.store.sql.ids import min_id_at_time
 
 OLD = NOW - 40 * DAY
+TABLES = "SELECT tablename FROM pg_tables WHERE tablename ~ '^executions_' ORDER BY 1"
+MERGED = [("executions_default",)]
 
 
 def daily_partition(at):
@@ -20,3 +22,16 @@ def daily_partition(at):
 
 def ended(of: Job, fire_time: int, salt: str = "") -> Execution:
     return close_execution(execution(of, fire_time, salt=salt), State.FAILED, None, fire_time + 1)
+
+
+def succeeded(of: Job, fire_time: int, **fields) -> Execution:
+    return close_execution(execution(of, fire_time, **fields), State.SUCCEEDED, None, fire_time + 1)
+
+
+async def write(store, *rows):
+    await store._database.write(lambda conn: store._statements.insert_executions(conn, rows))
+
+
+async def merge(store):
+    while await store.reorganize():
+        pass

@@ -5,17 +5,9 @@ from concurrent.futures import ThreadPoolExecutor
 import psycopg
 import pytest
 
-from tests.postgres.test_checks import sql
-from tests.postgres.test_migration_locks import QUEUED
-from tests.postgres.test_partitions import (
-    MERGED,
-    OLD,
-    TABLES,
-    daily_partition,
-    merge,
-    succeeded,
-    write,
-)
+from tests.postgres.partitions import MERGED, OLD, TABLES, daily_partition, merge, succeeded, write
+from tests.postgres.roles import sql
+from tests.postgres.waiting import QUEUED
 from tests.support.build import job
 from tests.support.postgres import PostgresServer
 from tests.support.process import WAIT_TIMEOUT, wait_until

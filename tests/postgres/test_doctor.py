@@ -3,7 +3,7 @@
 import psycopg
 import pytest
 
-from tests.postgres.test_checks import GRANTS, as_new_role, sql
+from tests.postgres.roles import GRANTS, as_new_role, sql
 from tests.support.postgres import PostgresServer
 from tests.support.process import wait_until
 from tocsin.node import databases

@@ -8,6 +8,7 @@ import psycopg
 import pytest
 
 from tests.postgres.roles import GRANTS, as_new_role, sql
+from tests.postgres.waiting import QUEUED
 from tests.released.databases import restored
 from tests.released.releases import LAST_WITH_ALEMBIC_TABLE
 from tests.support.process import (
@@ -22,9 +23,6 @@ from tocsin.store.migrations import HEAD
 from tocsin.store.postgres import blockers
 
 pytestmark = pytest.mark.needs("postgres")
-
-QUEUED = """SELECT pid FROM pg_stat_activity
-    WHERE datname = current_database() AND wait_event_type = 'Lock'"""
 
 
 @pytest.fixture

@@ -5,35 +5,27 @@ import asyncio
 import psycopg
 import pytest
 
-from tests.postgres.partitions import OLD, daily_partition, ended
+from tests.postgres.partitions import (
+    MERGED,
+    OLD,
+    TABLES,
+    daily_partition,
+    ended,
+    merge,
+    succeeded,
+    write,
+)
 from tests.postgres.waiting import until_waiting
 from tests.support.build import DAY, HOUR, NOW, current_node, execution, job, node, succeed
 from tests.support.drive import add, claim, executions, record
 from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import Execution, State, TriggerKind, close_execution
-from tocsin.domain.job import Job
+from tocsin.domain.execution import TriggerKind
 from tocsin.domain.retention import Retention
 from tocsin.store.postgres import partitions
 from tocsin.store.transfer.endpoints import PostgresEndpoint
 
 pytestmark = pytest.mark.needs("postgres")
-
-TABLES = "SELECT tablename FROM pg_tables WHERE tablename ~ '^executions_' ORDER BY 1"
-MERGED = [("executions_default",)]
-
-
-def succeeded(of: Job, fire_time: int, **fields) -> Execution:
-    return close_execution(execution(of, fire_time, **fields), State.SUCCEEDED, None, fire_time + 1)
-
-
-async def write(store, *rows):
-    await store._database.write(lambda conn: store._statements.insert_executions(conn, rows))
-
-
-async def merge(store):
-    while await store.reorganize():
-        pass
 
 
 async def everything(store):

@@ -12,6 +12,8 @@ from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, pla
 _WAITING = """
     SELECT count(*) FROM pg_stat_activity
     WHERE datname = current_database() AND wait_event_type = 'Lock'"""
+QUEUED = """SELECT pid FROM pg_stat_activity
+    WHERE datname = current_database() AND wait_event_type = 'Lock'"""
 
 
 async def until_waiting(url: str, sessions: int = 1) -> None:

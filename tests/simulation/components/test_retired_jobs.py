@@ -5,7 +5,7 @@ from asyncio import sleep
 import pytest
 
 from tests.simulation.components.installation import MINUTE, simulate
-from tests.simulation.components.test_runners import add_runner
+from tests.simulation.components.runners import add_runner
 from tocsin.domain.components import retired_jobs
 
 BACKUP = "/jobs/db-1.backup"
