@@ -62,6 +62,22 @@ def test_a_rejected_file_keeps_its_commands_and_affects_no_other(files, text, mo
     assert len(files.errors) == 1
 
 
+def test_a_mistake_in_one_command_blocks_no_other_of_its_file_even_after_a_restart(files, tmp_path):
+    files.keep_copy(tmp_path)
+    write(files, a="secret_env = ['TOKEN']\n" + commands("first", "second", "removed"))
+    mistake = "commands.first.scrip = 'x'\n"
+    expected = {"main": "true", "first": "true", "second": "edited"}
+    assert write(files, a=mistake + commands("second", script="edited")) == expected
+    expected["new"] = "true"
+    assert write(files, a="commands.second.argv = 1\n" + mistake + commands("new")) == expected
+    restarted = ConfigFiles(files.path)
+    restarted.restore(tmp_path)
+    assert (write(restarted), restarted.config.secret_env) == (expected, ("TOKEN",))
+    (error,) = restarted.errors.values()
+    assert error.startswith("commands.second.argv: must be")
+    assert "commands.first.scrip: unknown key" in error
+
+
 def test_a_command_moves_between_files_in_any_order(files):
     write(files, b=commands("one"))
     assert write(files, a=commands("one", script="moved"))["one"] == "true"

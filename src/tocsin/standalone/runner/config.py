@@ -78,6 +78,14 @@ class Config(NamedTuple):
 
 def parse_config(text: str) -> Config:
     """Parse the file's text; raise ``ConfigError`` with the key that is wrong."""
+    config, mistakes = parse_valid_commands(text)
+    for mistake in mistakes.values():
+        raise ConfigError(mistake)
+    return config
+
+
+def parse_valid_commands(text: str) -> tuple[Config, dict[str, str]]:
+    """Parse the file's text; return it without its invalid commands, and the mistake of each."""
     try:
         document = tomllib.loads(text)
     except (ValueError, RecursionError) as error:
@@ -89,11 +97,18 @@ def parse_config(text: str) -> Config:
             f"commands: there are {len(tables):,}, and a runner can have {MAX_COMMANDS:,}; "
             "move some to a second runner"
         )
-    return Config(
+    commands, mistakes = {}, {}
+    for name, table in tables.items():
+        try:
+            commands[name] = _parse_command(name, table)
+        except ConfigError as error:
+            mistakes[name] = str(error)
+    config = Config(
         _parse_field("servers", _parse_strings, document.get("servers", [])),
-        {name: _parse_command(name, table) for name, table in tables.items()},
+        commands,
         _parse_field("secret_env", _parse_strings, document.get("secret_env", [])),
     )
+    return config, mistakes
 
 
 def _parse_command(name: str, table: Any) -> Command:

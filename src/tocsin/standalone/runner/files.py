@@ -9,7 +9,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
-from tocsin.standalone.runner.config import MAX_COMMANDS, Config, ConfigError, parse_config
+from tocsin.standalone.runner.config import MAX_COMMANDS, Config, ConfigError, parse_valid_commands
 
 COPY_NAME = "accepted.json"
 """The file in the state directory with the last accepted text of each file."""
@@ -18,17 +18,25 @@ COPY_NAME = "accepted.json"
 class _File(NamedTuple):
     text: str
     config: Config
+    mistakes: dict[str, str]
+    """Why commands were rejected, by name."""
+    kept: dict[str, str]
+    """For each rejected command still in force, the earlier text that has it; oldest first."""
+
+    def dump(self) -> str:
+        """Return the texts from which ``_load_file`` rebuilds this. TOML cannot contain a NUL."""
+        return "\0".join([*dict.fromkeys(self.kept.values()), self.text])
 
 
 class ConfigFiles:
-    """The commands of all files. A rejected file keeps the commands of its last accepted text."""
+    """The commands of all files. A rejected file or command keeps its last accepted version."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
         self.directory = path.with_suffix(".d")
         self.config = Config((), {})
         self.errors: dict[str, str] = {}
-        """Why files were rejected, by path."""
+        """Why files or their commands were rejected, by path."""
         self._accepted: dict[str, _File] = {}
         self._version: object = None
         self._copy: tuple[Path, int] | None = None
@@ -52,7 +60,7 @@ class ConfigFiles:
         """Start from the texts that were accepted before the runner restarted."""
         with suppress(OSError, ValueError, ConfigError, AttributeError):
             texts = json.loads(_read_text(str(state_directory / COPY_NAME)))
-            self._accepted = {path: _File(text, parse_config(text)) for path, text in texts.items()}
+            self._accepted = {path: _load_file(text) for path, text in texts.items()}
 
     def keep_copy(self, state_directory: Path) -> None:
         """Save the accepted texts for ``restore``, now and whenever this process accepts others."""
@@ -84,6 +92,8 @@ class ConfigFiles:
         for path in paths:
             try:
                 files[path] = self._read(path, previous.get(path))
+                if mistakes := files[path].mistakes:
+                    errors[path] = "; ".join(mistakes.values())
             except (OSError, ValueError, ConfigError) as error:
                 if isinstance(error, FileNotFoundError) and path == paths[0]:
                     files.pop(path, None)
@@ -101,10 +111,10 @@ class ConfigFiles:
         text = _read_text(path)
         if previous and previous.text == text:
             return previous
-        config = parse_config(text)
-        if config.servers and path != str(self.path):
+        file = _parse_file(text, previous)
+        if file.config.servers and path != str(self.path):
             raise ConfigError(f"servers: belongs in {self.path}")
-        return _File(text, config)
+        return file
 
     def _accept(self, files: dict[str, _File], errors: dict[str, str]) -> None:
         changed, self._accepted, self.errors = files != self._accepted, files, errors
@@ -125,12 +135,35 @@ class ConfigFiles:
         try:
             flags = os.O_WRONLY | os.O_CREAT | os.O_TRUNC
             with os.fdopen(os.open(unfinished, flags, 0o600), "w") as file:
-                json.dump({name: one.text for name, one in self._accepted.items()}, file)
+                json.dump({name: kept.dump() for name, kept in self._accepted.items()}, file)
             unfinished.replace(path)
         except OSError:
             for one in (path, unfinished):  # an older copy could bring back a removed command
                 with suppress(OSError):
                     one.unlink()
+
+
+def _parse_file(text: str, previous: _File | None) -> _File:
+    config, mistakes = parse_valid_commands(text)
+    if previous is None:
+        return _File(text, config, mistakes, {})
+    old = previous.config
+    names = [name for name in (*previous.kept, *old.commands) if name in mistakes]
+    if names:  # Their output stays masked as it was.
+        config = config._replace(
+            commands={**config.commands, **{name: old.commands[name] for name in names}},
+            secret_env=tuple(dict.fromkeys(config.secret_env + old.secret_env)),
+        )
+    kept = {name: previous.kept.get(name, previous.text) for name in names}
+    return _File(text, config, mistakes, kept)
+
+
+def _load_file(dumped: str) -> _File:
+    first, *later = dumped.split("\0")
+    file = _parse_file(first, None)
+    for text in later:
+        file = _parse_file(text, file)
+    return file
 
 
 def _is_read(name: str) -> bool:

@@ -86,7 +86,7 @@ class Policy:
     def log_rejections(self) -> None:
         """Log each rejected file."""
         for line in self.config_error.splitlines():
-            log("runner.config_rejected", reason=f"{line}; the previous commands stay in force")
+            log("runner.config_rejected", reason=f"{line}; the rejected change has no effect")
 
     def warm_up(self) -> None:
         """Build a throwaway ``ProcessSpec``, because the first build in a new process is slow."""
