@@ -39,7 +39,7 @@ async def hand_over(store):
     """Claim the job's fire, and return a function that hands it to a runner."""
     host = RunnerHost(commands=("backup",))
     await store.add_runner(Runner(namespace="default", name="db", key_hash="key", created_at=NOW))
-    await store.mark_runners_seen(["key"], NOW, host=host)
+    await store.mark_runner_seen("key", NOW, host=host)
     await drive.add(store, JOB)
     await drive.join(store)
     (claim,) = (await drive.claim(store, capabilities=frozenset({"command"}))).claims

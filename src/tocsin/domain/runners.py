@@ -41,6 +41,10 @@ class RunnerHost(Value, frozen=True, kw_only=True):
     """Which of its files the runner has rejected and why, a line for each."""
     instance: str = ""
     """The same until the host boots again or the state directory changes; empty in 0.2.0."""
+    process: str = ""
+    """New for each start of the runner."""
+    stopped_process: str = ""
+    """The last ``process`` that has recorded its own end in the state directory."""
     clock_offset: Millis = 0
     """How far the host's clock is ahead of the server's."""
 
@@ -61,6 +65,8 @@ class Instances(Value, frozen=True, kw_only=True):
     key_hash: str = ""
     holder: str = ""
     rivals: tuple[Rival, ...] = ()
+    expected: bool = False
+    """Whether a host has enrolled, and has yet to poll."""
 
 
 class Runner(Value, frozen=True, kw_only=True):

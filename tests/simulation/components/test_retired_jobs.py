@@ -72,6 +72,20 @@ def test_a_brief_retirement_keeps_the_open_incident_and_the_run_that_fell_due():
     simulate(story)
 
 
+def test_the_child_of_a_retired_job_alerts_and_names_it():
+    async def story(site):
+        runner = await add_scheduling_runner(site, backup={"schedule": {"every": "1m"}})
+        child = {"after": ["db-1.backup"], "wait": "10s", "target": {"log": "x"}}
+        await site.api("PUT", "/jobs/report", child)
+        await schedule(runner)
+        await sleep(2 * MINUTE)
+        subjects = [message["data"]["incident"]["subjects"][0] for message in site.messages["ops"]]
+        errors = {subject["name"]: subject["error"] for subject in subjects}
+        assert "db-1.backup" in errors["report"]
+
+    simulate(story)
+
+
 def test_removing_a_runner_ends_the_running_execution_of_its_job():
     async def story(site):
         runner = await add_scheduling_runner(site, backup=YEARLY)

@@ -8,6 +8,7 @@ from tests.simulation.components.installation import MINUTE, simulate
 from tests.simulation.components.runners import add_runner
 from tocsin.cli.cluster import status
 from tocsin.domain.components import runners
+from tocsin.services.access.random_secrets import new_runner_key
 
 NOTICED = 3 * MINUTE + 15
 """The longest time from a runner's last poll to its incident."""
@@ -110,5 +111,35 @@ def test_a_rejected_file_is_reported_until_it_is_corrected():
         del runner.host["config_error"]
         await sleep(2 * MINUTE)
         assert site.events() == ["opened", "closed"]
+
+    simulate(story)
+
+
+def test_a_host_that_enrolled_is_reported_until_its_first_poll():
+    async def story(site):
+        token = (await site.api("POST", "/enrolment-tokens", {}))["token"]
+        key = new_runner_key()
+        await site.api("POST", "/runner/enrol", {"name": "db-1", "key": key}, key=token)
+        await sleep(2 * MINUTE)
+        (problem,) = await site.problems()
+        assert "has never polled" in problem["cause"]
+        site.tasks.append(Runner(site, key, "db-1").task)
+        await sleep(MINUTE)
+        assert site.events() == ["opened", "closed"]
+
+    simulate(story)
+
+
+def test_a_dead_runner_does_not_recover_when_another_connects():
+    async def story(site):
+        dead = await add_runner(site)
+        dead.on = False
+        for _ in "stored", "not stored yet":
+            await dead.poll()
+        await sleep(NOTICED)
+        await add_runner(site, "db-2")
+        await sleep(MINUTE)
+        assert (await site.api("GET", "/runners/db-1"))["status"] == "offline"
+        assert site.events() == ["opened"]
 
     simulate(story)

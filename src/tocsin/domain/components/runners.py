@@ -32,7 +32,7 @@ def check_runners(
             yield replace(problem, dismissed=True)
     noticed = {(one.namespace, one.name) for one in known}
     for key, runner in watched.items():
-        if key in noticed or now - (runner.last_seen_at or 0) < LONG_GONE:
+        if key in noticed or now - (runner.last_seen_at or runner.created_at) < LONG_GONE:
             yield from _runner_problems(runner, now)
 
 
@@ -48,6 +48,15 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             remedy=f"Check that {host or 'the host'} is on and can reach Tocsin, and run "
             "`systemctl status tocsin-runner` there. If it is off on purpose, run "
             f"`tocsin runners drain {name}`, or `tocsin runners remove {name}` if it is retired.",
+        )
+    if runner.status(now) is RunnerStatus.NEW and runner.instances.expected:
+        yield RUNNER_OFFLINE.problem(
+            name,
+            namespace=runner.namespace,
+            since=runner.created_at,
+            cause="The host has enrolled, but its runner has never polled, so no command starts",
+            remedy="Read `journalctl -u tocsin-runner` on the host, and run the setup again. If "
+            f"it is not in use yet, run `tocsin runners drain {name}`.",
         )
     if runner.host.config_error:
         yield RUNNER_FILE_REJECTED.problem(

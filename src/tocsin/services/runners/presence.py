@@ -32,7 +32,8 @@ class RunnerPresence:
     def __init__(self, *, store: RunnerStore, now: Callable[[], Millis]) -> None:
         self._store = store
         self._now = now
-        self._seen: set[str] = set()
+        self._seen: dict[str, Millis] = {}
+        """The time of each poll that is not stored yet, by the hash of its runner's key."""
         self._seen_at: Millis = 0
 
     async def admit(self, runner: Runner, host: RunnerHost) -> Runner:
@@ -52,9 +53,9 @@ class RunnerPresence:
             )
         contested = any(not one.is_clone for one in runner.instances.rivals)
         if contested or host != runner.host or runner.status(now) is not RunnerStatus.ONLINE:
-            await self._store.mark_runners_seen([runner.key_hash], now, host=host)
+            await self._store.mark_runner_seen(runner.key_hash, now, host=host)
         else:
-            self._seen.add(runner.key_hash)
+            self._seen[runner.key_hash] = now
         return replace(runner, host=host)
 
     async def store_last_seen(self, *, runs_waiting: bool) -> None:
@@ -62,8 +63,8 @@ class RunnerPresence:
         now = self._now()
         interval = BUSY_SEEN_INTERVAL if runs_waiting else SEEN_INTERVAL
         if self._seen and abs(now - self._seen_at) >= interval:
-            seen, self._seen, self._seen_at = self._seen, set(), now
-            await self._store.mark_runners_seen(seen, now)
+            seen, self._seen, self._seen_at = self._seen, {}, now
+            await self._store.record_polls(seen, now)
 
 
 class UnconfirmedRuns:

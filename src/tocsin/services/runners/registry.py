@@ -21,7 +21,7 @@ from tocsin.domain.errors import (
 from tocsin.domain.formats import DRAIN
 from tocsin.domain.instant import Millis
 from tocsin.domain.key import secret_hash
-from tocsin.domain.runners import LABEL, LABEL_RULE, MAX_LABELS, Runner
+from tocsin.domain.runners import LABEL, LABEL_RULE, MAX_LABELS, Instances, Runner
 from tocsin.services.access.random_secrets import new_runner_key
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.upgrades import UpgradeGuard, require_format
@@ -99,11 +99,14 @@ class RunnerService(AuditedService):
         return found[0]
 
     async def add(self, data: object, *, key: str | None = None) -> RunnerWithKey:
-        """Register a runner; raises ``InvalidInput``, or ``CapacityExceeded`` at the limit."""
+        """Register a runner. A host that enrols brings its own ``key``.
+
+        Raises ``InvalidInput``, or ``CapacityExceeded`` at the limit.
+        """
         fields = validate_input(RunnerIn, data)
         await require_format(self._store, self._now(), "runner", fields)
         require_right_to_allow(self._scope, fields)
-        key = key or new_runner_key()
+        enrolled, key = key is not None, key or new_runner_key()
         runner = Runner(
             namespace=self._scope.namespace,
             name=fields["name"],
@@ -111,6 +114,7 @@ class RunnerService(AuditedService):
             allow_schedules=bool(fields.get("allow_schedules")),
             key_hash=secret_hash(key),
             created_at=self._now(),
+            instances=Instances(expected=enrolled),
         )
         if await self._store.count_runners(runner.namespace) >= MAX_RUNNERS:
             message = f"the namespace has {MAX_RUNNERS:,} runners, which is the limit; remove some"

@@ -73,10 +73,11 @@ class RunnerStore(RunnerReader, Protocol):
     async def admit_runner(self, key_hash: str, host: RunnerHost, now: Millis) -> Runner | None:
         """Lock a runner, apply ``admit_instance``, and return it; ``None`` for an unknown key.
 
-        If the instance is accepted, this also does the work of ``mark_runners_seen``.
+        If the instance is accepted, this also does the work of ``mark_runner_seen``.
         """
 
-    async def mark_runners_seen(
-        self, key_hashes: Collection[str], now: Millis, *, host: RunnerHost | None = None
-    ) -> None:
-        """Set ``last_seen_at`` of the runners with these keys, and their ``host`` if given."""
+    async def mark_runner_seen(self, key_hash: str, now: Millis, *, host: RunnerHost) -> None:
+        """Set ``last_seen_at`` and ``host`` of the runner with this key."""
+
+    async def record_polls(self, polled_at: Mapping[str, Millis], now: Millis) -> None:
+        """Set ``last_seen_at`` by key hash, unless a later, plausible time is stored."""

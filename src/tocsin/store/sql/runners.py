@@ -14,11 +14,10 @@ from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.lifecycle import JobChange
 from tocsin.domain.runner_instances import admit_instance, instance_id
-from tocsin.domain.runners import Instances, Runner, RunnerHost
+from tocsin.domain.runners import OFFLINE_AFTER, Instances, Runner, RunnerHost
 from tocsin.store.port.runners import RunnerStore
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import read_transaction, write_transaction
-from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.jobs import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.rows import dump_json, load_json, sanitize_text
 from tocsin.store.sql.tables import runners
@@ -178,19 +177,20 @@ class SqlRunners(SqlJobs, RunnerStore):
 
     @override
     @write_transaction
-    def mark_runners_seen(
-        self,
-        conn: Connection,
-        key_hashes: Collection[str],
-        now: Millis,
-        *,
-        host: RunnerHost | None = None,
+    def mark_runner_seen(
+        self, conn: Connection, key_hash: str, now: Millis, *, host: RunnerHost
     ) -> None:
-        change = update(runners).values(last_seen_at=now)
-        if host is not None:
-            change = change.values(host=dump_json(to_builtins(host)))
-        for part in sorted_chunks(key_hashes):
-            conn.execute(change.where(runners.c.key_hash.in_(part)))
+        change = update(runners).where(runners.c.key_hash == key_hash)
+        conn.execute(change.values(last_seen_at=now, host=dump_json(to_builtins(host))))
+
+    @override
+    @write_transaction
+    def record_polls(self, conn: Connection, polled_at: Mapping[str, Millis], now: Millis) -> None:
+        # Another node may have stored a later poll meanwhile. A clock may have been set back.
+        is_later = runners.c.last_seen_at.between(bindparam("at"), now + OFFLINE_AFTER)
+        change = update(runners).where(runners.c.key_hash == bindparam("key"), ~is_later)
+        polls = [{"key": key, "at": at} for key, at in sorted(polled_at.items())]
+        conn.execute(change.values(last_seen_at=bindparam("at")), polls)
 
 
 def load_namespace_runners(conn: Connection, namespace: str) -> list[Runner]:
