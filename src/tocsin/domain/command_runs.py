@@ -51,6 +51,7 @@ class CommandResult(Value, frozen=True, kw_only=True):
     cpu_ms: float | None = None
     peak_memory_bytes: int | None = None
     stopped_processes: int | None = None
+    during_shutdown: bool = False
     """How many processes outlived the command's main process, and were stopped by the runner."""
 
 
@@ -257,13 +258,15 @@ def result_from_report(
         error = "stopped after its timeout"
         return replace(result, error_kind=ErrorKind.TIMEOUT, error=error, retry=retry)
     if report.stopped is None:
+        when = " while the host was rebooting or shutting down" if report.during_shutdown else ""
         if report.signal is not None:
-            return replace(result, error_kind=ErrorKind.EXIT, error=f"killed by {report.signal}")
+            error = f"killed by {report.signal}{when}"
+            return replace(result, error_kind=ErrorKind.EXIT, error=error)
         if report.exit_code in accepted:
             return result
         if report.exit_code is not None:
             error = f"exit status {report.exit_code} (expected {', '.join(map(str, accepted))})"
-            return replace(result, error_kind=ErrorKind.EXIT, error=error)
+            return replace(result, error_kind=ErrorKind.EXIT, error=error + when)
         if report.error is not None:
             return _not_started_result(report.error)
     error = f"the outcome is unknown: {report.error or 'the runner lost track of the command'}"

@@ -38,7 +38,7 @@ def admit_instance(runner: Runner, host: RunnerHost, now: Millis) -> Instances:
         return Instances(key_hash=runner.key_hash, holder=instance)
     others = tuple(one for one in known.rivals if one.instance != instance and _is_kept(one, now))
     upgraded = known.holder == _BY_HOST_NAME + host.hostname
-    if known.holder == instance or upgraded:
+    if known.holder == instance or upgraded or _is_successor(host, runner.host):
         return replace(known, holder=instance, rivals=others)
     new = Rival(instance=instance, hostname=host.hostname, first_seen_at=now, last_seen_at=now)
     rival = next((one for one in known.rivals if one.instance == instance), new)
@@ -61,6 +61,12 @@ def clone_hosts(runner: Runner, now: Millis) -> list[str]:
     """Return the host names of the clones that are trying to use a runner's key."""
     rivals = runner.instances.rivals if runner.instances.key_hash == runner.key_hash else ()
     return sorted({one.hostname for one in rivals if one.is_clone and _is_present(one, now)})
+
+
+def _is_successor(host: RunnerHost, holder: RunnerHost) -> bool:
+    """Whether a host's disk proves that the holder has stopped, as no copy of a running one can."""
+    same_host = host.hostname == holder.hostname
+    return same_host and bool(holder.process) and host.stopped_process == holder.process
 
 
 def _is_present(rival: Rival, now: Millis) -> bool:

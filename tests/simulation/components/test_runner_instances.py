@@ -102,6 +102,28 @@ def test_a_successor_needs_no_manual_step(before, after, overlap, at_once):
     simulate(story)
 
 
+def test_only_the_first_boot_after_a_clean_stop_is_accepted_at_once():
+    async def story(site):
+        key = await register(site)
+
+        async def is_accepted(instance, process, stopped, **host):
+            runner = Instance(
+                site, key, instance=instance, process=process, stopped_process=stopped, **host
+            )
+            await sleep(1)
+            runner.stop()
+            return runner.accepted[0]
+
+        assert await is_accepted("boot-1", "a", "")
+        assert await is_accepted("boot-1", "b", "a")
+        assert not await is_accepted("copy-of-running-host", "c", "a")
+        assert not await is_accepted("renamed-copy", "d", "b", hostname="staging")
+        assert await is_accepted("boot-2", "e", "b")
+        assert not await is_accepted("copy-of-stopped-host", "f", "b")
+
+    simulate(story)
+
+
 def test_a_clock_that_is_far_off_opens_an_incident():
     async def story(site):
         runner = Instance(site, await register(site), instance="a", clock_offset=-200)

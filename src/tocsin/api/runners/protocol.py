@@ -65,6 +65,8 @@ class _PollIn(_CheckIn, total=False):
     free_form: bool
     config_error: Annotated[str, Field(max_length=2_000)]
     instance: Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]{1,64}$")]
+    process: _Line
+    stopped_process: _Line
     clock_offset: Annotated[int, Field(gt=-(2**53), lt=2**53)]
     capacity: Required[Annotated[int, Field(ge=0)]]
     max_upcoming: Annotated[int, Field(ge=0)]
@@ -95,6 +97,7 @@ class _ResultIn(_ClaimIn, total=False):
     cpu_ms: _Milliseconds | None
     peak_memory_bytes: _Bytes | None
     stopped_processes: _Bytes | None
+    during_shutdown: bool
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:

@@ -27,6 +27,8 @@ _SETTINGS_OFFSET = SLOTS * _SLOT_SIZE
 _SETTINGS_SIZE = 16_384
 _SIZE = _SETTINGS_OFFSET + _SETTINGS_SIZE
 
+_STOPPED = "stopped"
+
 
 class State(enum.Enum):
     """The stage of a run on this host."""
@@ -80,6 +82,11 @@ class Journal:
         file = os.fstat(self.descriptor)
         self.instance = f"{self.boot_id[:18]}-{file.st_dev:x}-{file.st_ino:x}"
         """Identifies the lock just taken. No copy of the host or of the directory has the same."""
+        self.process = os.urandom(8).hex()
+        self.stopped_process = ""
+        """The last ``process`` that called ``record_stop``."""
+        with suppress(OSError):
+            self.stopped_process = (directory / _STOPPED).read_bytes()[:8].hex()
         if os.fstat(self.descriptor).st_size < _SIZE:
             while (size := os.fstat(self.descriptor).st_size) < _SIZE:
                 os.pwrite(self.descriptor, b" " * min(_SLOT_SIZE, _SIZE - size), size)
@@ -126,6 +133,11 @@ class Journal:
             )
         except (OSError, ValueError, TypeError):
             return None
+
+    def record_stop(self) -> None:
+        """Leave proof that this process polls no more, so the next boot is accepted at once."""
+        with suppress(OSError):  # the next boot then waits for a minute
+            (self._directory / _STOPPED).write_bytes(bytes.fromhex(self.process))
 
     def sync(self) -> None:
         """Flush the journal to the disk."""

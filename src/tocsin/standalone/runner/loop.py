@@ -88,6 +88,8 @@ class Runner:
         request = {
             "hostname": socket.gethostname(),
             "instance": self._journal.instance,
+            "process": self._journal.process,
+            "stopped_process": self._journal.stopped_process,
             "clock_offset": self._clock_offset,
             "commands": sorted(self._policy.commands),
             "free_form": self._policy.free_form,

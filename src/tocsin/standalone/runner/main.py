@@ -72,7 +72,12 @@ def main(args: Sequence[str], version: str) -> int:
     policy = Policy(files, free_form=options.allow_any_command)
     policy.log_rejections()
     runner = Runner(RunnerClient(settings, version), journal, policy, max_runs)
-    return runner.run(lambda: record_connection(directory))
+
+    def on_admission() -> None:
+        _exit_on_signals(journal)
+        record_connection(directory)
+
+    return runner.run(on_admission)
 
 
 def _build_parser() -> argparse.ArgumentParser:
@@ -143,13 +148,18 @@ def _set_up_stdio_and_signals() -> None:
     os.close(descriptor)
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     signal.signal(signal.SIGHUP, signal.SIG_IGN)  # the file is read again without it
+    _exit_on_signals(None)
+
+
+def _exit_on_signals(journal: Journal | None) -> None:
+    def stop(*_: object) -> None:
+        if journal:
+            journal.record_stop()
+        log("runner.stopped", note="running commands continue and report their results")
+        os._exit(0)
+
     for number in (signal.SIGTERM, signal.SIGINT):
-        signal.signal(number, _exit_on_signal)
-
-
-def _exit_on_signal(*_: object) -> None:
-    log("runner.stopped", note="running commands continue and report their results")
-    os._exit(0)
+        signal.signal(number, stop)
 
 
 def _print_error(message: str, status: int) -> int:

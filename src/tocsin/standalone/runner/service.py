@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import subprocess
 import time
 from contextlib import suppress
 from pathlib import Path
@@ -27,6 +28,17 @@ def record_connection(state_directory: Path) -> None:
 def has_systemd() -> bool:
     """Return whether systemd is this host's service manager."""
     return Path("/run/systemd/system").is_dir()
+
+
+def is_host_stopping() -> bool:
+    """Return whether systemd is stopping the host's services, for a reboot or a shutdown."""
+    if not has_systemd():
+        return False
+    query = ["systemctl", "is-system-running"]
+    with suppress(OSError, subprocess.TimeoutExpired):
+        done = subprocess.run(query, capture_output=True, check=False, timeout=2)  # noqa: S603
+        return done.stdout.strip() == b"stopping"
+    return False
 
 
 def restart_service() -> None:

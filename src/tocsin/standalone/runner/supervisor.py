@@ -20,6 +20,7 @@ from tocsin.standalone.runner.processes import (
 )
 from tocsin.standalone.runner.reporter import Reporter
 from tocsin.standalone.runner.server import Refused, RunnerClient, Unavailable
+from tocsin.standalone.runner.service import is_host_stopping
 from tocsin.standalone.runner.tree import ProcessTree, Waker
 
 GRANT_LIFETIME = 15.0
@@ -168,6 +169,8 @@ class Supervisor:
         reporter = self._start_reporter(run.get("heartbeat_ms", 0) / 1_000 or HEARTBEAT_INTERVAL)
         result = tree.wait(lambda: reporter.cancelled)
         self._output.append(masker.feed(b"", final=True))
+        if result.get("exit_code") != 0 and (self._shutting_down or is_host_stopping()):
+            result["during_shutdown"] = True
         return result
 
     def _await_grant(self, grant: StartGrant | None, *, upcoming: bool) -> Assignment:
@@ -214,7 +217,7 @@ class Supervisor:
         entry, details = self._entry, self._entry.details
         lost = {"stopped": "lost", "started_at_ms": details.get("started_at_ms")}
         if entry.boot_id != self._journal.boot_id:
-            return lost
+            return {**lost, "error": "the host rebooted before the command's end was recorded"}
         self._start_reporter(HEARTBEAT_INTERVAL)
         orphans = [Process(*details["process"])] if details.get("process") else []
         orphans = find_orphans(entry.run_id, orphans)
