@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.hosts.host import Host
+from tests.hosts.installation import copy_checkout, download_wheels
 from tests.hosts.server import Authority, Server
 from tests.support.network import isolated
 
@@ -59,3 +60,12 @@ def server(tmp_path: Path, authority: Authority, network: Path) -> Iterator[Serv
     with closing(Server(tmp_path, authority, network)) as node:
         node.start()
         yield node
+
+
+@pytest.fixture(scope="session")
+def downloads(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """A checkout and its dependencies, for `upload_downloads`. Needs ``git`` and ``ui``."""
+    folder = tmp_path_factory.mktemp("downloads")
+    copy_checkout(folder / "checkout")
+    download_wheels(folder / "wheels")
+    return folder

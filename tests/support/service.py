@@ -1,6 +1,7 @@
 """Services that channels call, as mocks on this machine: a function answers each request."""
 
 import json
+import ssl
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping
 from contextlib import asynccontextmanager, contextmanager
@@ -55,8 +56,10 @@ class Service:
 
 
 @contextmanager
-def answering(behave: Behave) -> Iterator[Service]:
-    """Answer on a free port until the end of the block."""
+def answering(
+    behave: Behave, *, port: int = 0, tls: ssl.SSLContext | None = None
+) -> Iterator[Service]:
+    """Respond, by default on a free port, until the end of the block."""
 
     class Handler(BaseHTTPRequestHandler):
         protocol_version = "HTTP/1.1"
@@ -82,7 +85,9 @@ def answering(behave: Behave) -> Iterator[Service]:
         def log_message(self, *_: object) -> None:
             pass
 
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+    server = ThreadingHTTPServer(("127.0.0.1", port), Handler)
+    if tls:
+        server.socket = tls.wrap_socket(server.socket, server_side=True)
     server.daemon_threads = True
     service = Service(server.server_address[1])
     thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)

@@ -1,11 +1,15 @@
 """The systemd unit is valid, matches the program, and gives it time to stop."""
 
 import configparser
+import socket
 import subprocess
 import sys
+import uuid
+from contextlib import closing
 from pathlib import Path
 
 import pytest
+from tests.support.process import WAIT_TIMEOUT, Tocsin
 
 from tocsin.cli.host.catalogue import settings_catalogue
 from tocsin.node.settings import Settings
@@ -61,3 +65,14 @@ def test_invalid_settings_cause_no_restart(
         check=False,
     )
     assert str(ended.returncode) == service["RestartPreventExitStatus"]
+
+
+@pytest.mark.needs("linux")
+def test_node_sends_the_readiness_message_that_the_unit_waits_for(tmp_path: Path) -> None:
+    name = f"tocsin-test-{uuid.uuid4()}"
+    node = Tocsin(tmp_path, env={"NOTIFY_SOCKET": f"@{name}"})
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, closing(node):
+        manager.bind(f"\0{name}")
+        manager.settimeout(WAIT_TIMEOUT)
+        node.start(ready=False)
+        assert manager.recv(100) == b"READY=1"

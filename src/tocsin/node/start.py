@@ -27,6 +27,7 @@ from tocsin.node.processes.launch import child_command
 from tocsin.node.processes.role import ProcessRole, pop_process_role
 from tocsin.node.processes.supervisor import SUPPORTED, Supervisor
 from tocsin.node.settings import Settings
+from tocsin.node.systemd import pop_ready_notifier
 from tocsin.services.access.keys import KeyService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.store_metadata import ensure_cluster_id
@@ -48,7 +49,7 @@ def run(settings: Settings) -> int:
     If ``processes`` is above 1, supervise that many children instead. Raises ``InvalidInput`` if a
     setting proves unusable during startup.
     """
-    role = pop_process_role()
+    role, notify_ready = pop_process_role(), pop_ready_notifier()
     alone = role is None and settings.processes == 1
     configure_logging(
         level=settings.log_level,
@@ -60,10 +61,10 @@ def run(settings: Settings) -> int:
     )
     try:
         if role is None and not alone:
-            return asyncio.run(_supervise(settings))
+            return asyncio.run(_supervise(settings, notify_ready))
         sys.setswitchinterval(SWITCH_INTERVAL)
         with asyncio.Runner(loop_factory=_loop_factory()) as runner:
-            runner.run(_serve(settings, role))
+            runner.run(_serve(settings, role, notify_ready))
     except InvalidInput:
         raise
     except (TocsinError, OSError) as error:
@@ -112,7 +113,7 @@ def make_key(settings: Settings, request: Any, *, name: str = "") -> dict[str, A
     return asyncio.run(make())
 
 
-async def _supervise(settings: Settings) -> int:
+async def _supervise(settings: Settings, notify_ready: Callable[[], None]) -> int:
     """Open the listening socket and migrate the database, then supervise the child processes."""
     if not SUPPORTED:
         raise InvalidInput.of("processes", "only one is possible on this system", "not_supported")
@@ -128,10 +129,13 @@ async def _supervise(settings: Settings) -> int:
             listener=listener,
             # Each shutdown phase is bounded by the shutdown grace or the lease TTL.
             timeout=(3 * settings.shutdown_grace + settings.lease_ttl) / 1_000 + 30,
+            on_started=notify_ready,
         ).run(flush_logging)
 
 
-async def _serve(settings: Settings, role: ProcessRole | None) -> None:
+async def _serve(
+    settings: Settings, role: ProcessRole | None, notify_ready: Callable[[], None]
+) -> None:
     if role is None:
         listener = listen(settings.host, settings.port)
     else:
@@ -139,6 +143,7 @@ async def _serve(settings: Settings, role: ProcessRole | None) -> None:
     with contextlib.closing(listener):
         url = listener_url(listener, settings)
         if settings.replicated:
+            notify_ready()  # Joining waits for other machines, which may be started after this one.
             await _serve_replicated(settings, listener, url)
             return
         store = await _open_store(settings, migrate=role is None)
@@ -151,7 +156,7 @@ async def _serve(settings: Settings, role: ProcessRole | None) -> None:
                 cluster = await ensure_cluster_id(store, lambda: str(uuid.uuid4()))
             clock = await create_store_clock(store)
             node = Node(settings, store, url, clock, role, cluster=cluster)
-            await _run_node(node, listener, alone=role is None)
+            await _run_node(node, listener, alone=role is None, on_started=notify_ready)
         finally:
             await store.close()
 
@@ -167,10 +172,24 @@ async def _serve_replicated(settings: Settings, listener: socket.socket, url: st
         await _run_node(node, listener, alone=True)
 
 
-async def _run_node(node: Node, listener: socket.socket, *, alone: bool) -> None:
+async def _run_node(
+    node: Node,
+    listener: socket.socket,
+    *,
+    alone: bool,
+    on_started: Callable[[], None] = lambda: None,
+) -> None:
+    async def report_start() -> None:
+        await node.started.wait()
+        on_started()
+
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, _on_stop_signal, node, number, alone)
-    await node.run(listener, settled=_tune_gc)
+    reporting = asyncio.create_task(report_start())
+    try:
+        await node.run(listener, settled=_tune_gc)
+    finally:
+        reporting.cancel()
 
 
 def _on_stop_signal(node: Node, number: signal.Signals, alone: bool) -> None:

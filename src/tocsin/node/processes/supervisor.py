@@ -53,11 +53,19 @@ class Supervisor:
     """Starts ``count`` processes, restarts any that exit, and stops them together.
 
     ``timeout`` is the shutdown timeout in seconds, after which the processes are killed.
+    ``on_started`` is called whenever a process has begun to serve.
     """
 
     def __init__(
-        self, *, count: int, launch: Launch, listener: socket.socket, timeout: float
+        self,
+        *,
+        count: int,
+        launch: Launch,
+        listener: socket.socket,
+        timeout: float,
+        on_started: Callable[[], None] = lambda: None,
     ) -> None:
+        self._on_started = on_started
         self._count = count
         self._launch = launch
         self._listener = listener
@@ -195,6 +203,7 @@ class Supervisor:
         with contextlib.suppress(OSError):
             while await loop.sock_recv(child.line, 1):
                 child.started = True
+                self._on_started()
 
     async def _sleep_unless_stopping(self, seconds: float) -> None:
         with contextlib.suppress(TimeoutError):
