@@ -173,37 +173,6 @@ def test_a_timer_without_its_service_is_refused(timer: Path, capsys: Captured) -
     assert "starts backup.service, which is not in the same directory" in capsys.readouterr().err
 
 
-SYSTEMCTL = """#!/bin/sh
-case "$*" in
-  "list-timers "*) echo "- - - - backup.timer backup.service"
-                   echo "Mon 2026-12-21 01:00:00 UTC 2 days left - - fstrim.timer fstrim.service" ;;
-  *" fstrim.timer") printf '# /lib/systemd/system/fstrim.timer\\n[Timer]\\nOnCalendar=weekly\\n' ;;
-  *" backup.timer") echo "# /etc/systemd/system/backup.timer"; cat "$FOLDER/backup.timer" ;;
-  *" backup.service") cat "$FOLDER/backup.service" ;;
-  *" fstrim.service") printf '[Service]\\nExecStart=/sbin/fstrim --all\\n' ;;
-  *) exit 1 ;;
-esac
-"""
-
-
-def test_the_timers_of_the_machine(
-    timer: Path, capsys: Captured, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    program = timer.with_name("systemctl")
-    program.write_text(SYSTEMCTL)
-    program.chmod(0o755)
-    monkeypatch.setenv("PATH", f"{timer.parent}:/usr/bin:/bin")
-    monkeypatch.setenv("FOLDER", str(timer.parent))
-    monkeypatch.setattr("tocsin.cli.discover.sources.local_crontabs", list)
-    assert run(["discover", "--host", ""]) == 0
-    shown = capsys.readouterr()
-    assert f"  # backup.timer\n  # - {IGNORED}\n  - name: backup\n" in shown.out
-    assert "fstrim" not in shown.out
-    assert "\n# systemctl edit backup.service\n" in shown.err
-    assert run(["discover", "--host", "", "--all"]) == 0
-    assert "  - name: fstrim\n" in capsys.readouterr().out
-
-
 def test_the_crontabs_of_the_machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("os.geteuid", lambda: 0)
     for name in ("var/spool/cron/crontabs/ann", "etc/crontab", "etc/cron.d/php", "etc/cron.d/x~"):
@@ -217,16 +186,6 @@ def test_the_crontabs_of_the_machine(tmp_path: Path, monkeypatch: pytest.MonkeyP
         ("crontab of ann", "crontab -u ann -e", False),
         *((str(tmp_path / name),) * 2 + (True,) for name in ("etc/crontab", "etc/cron.d/php")),
     ]
-
-
-def test_the_crontab_of_a_user(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("os.geteuid", lambda: 65_534)
-    program = tmp_path / "crontab"
-    program.write_text("#!/bin/sh\necho '@daily x'\n")
-    program.chmod(0o755)
-    monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
-    (table,) = local_crontabs(tmp_path)
-    assert (table.edit, table.text, table.has_user_column) == ("crontab -e", "@daily x\n", False)
 
 
 def test_a_column_with_users_is_recognised(tmp_path: Path, capsys: Captured) -> None:

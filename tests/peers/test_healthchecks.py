@@ -72,14 +72,8 @@ def test_runchecked(peers: Peers) -> None:
     assert output.startswith("begun\nworking\n")
 
 
-BORG = """#!/bin/sh
-case "$*" in
-    *--version*) echo "borg 1.4.0" ;;
-    *create*) echo "Creating archive"; exit "${BORG_EXIT:-0}" ;;
-esac
-"""
-
-
+@pytest.mark.needs("borg")
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("by", ["uuid", "slug"])
 def test_borgmatic(peers: Peers, tmp_path: Path, by: str) -> None:
     name = f"borg-{by}"
@@ -88,26 +82,25 @@ def test_borgmatic(peers: Peers, tmp_path: Path, by: str) -> None:
     else:
         key = peers.server.post("/keys", {"name": by, "role": "operator", "actions": ["ping"]})
         hook = {"ping_url": f"{peers.url}/ping/{key['key']}/{name}", "create_slug": True}
-    borg = tmp_path / "borg"
-    borg.write_text(BORG)
-    borg.chmod(0o755)
+    (tmp_path / "data").mkdir()
     settings = {
-        "source_directories": [str(tmp_path)],
+        "source_directories": [str(tmp_path / "data")],
         "repositories": [{"path": str(tmp_path / "repository")}],
-        "local_path": str(borg),
         "healthchecks": {**hook, "send_logs": True},
     }
     config = tmp_path / "config.yaml"
     config.write_text(json.dumps(settings))
+    peers.run("borgmatic", "--config", str(config), "repo-create", "--encryption", "none")
     told = peers.run("borgmatic", "--config", str(config), "create")
     assert "Healthchecks error" not in told
     (start, _), *logs, (finish, _) = peers.said(name)
     assert (start, finish, peers.look(name)["health"]) == ("started", "succeeded", "up")
     assert any("Creating archive" in text for _, text in [*logs, peers.said(name)[-1]])
-    peers.run("borgmatic", "--config", str(config), "create", status=1, BORG_EXIT="2")
+    (tmp_path / "repository").rename(tmp_path / "unmounted")
+    peers.run("borgmatic", "--config", str(config), "create", status=1)
     status, text = peers.said(name)[-1]
     assert (status, peers.look(name)["health"]) == ("failed", "down")
-    assert "returned non-zero exit status 2" in text
+    assert "repository does not exist" in text
 
 
 CLIENT = """

@@ -1,22 +1,19 @@
 """Settings, finding the others, and who founds a cluster."""
 
 import asyncio
-import socket
-import threading
 from contextlib import suppress
 from dataclasses import asdict, replace
 from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
-import dns.message
 import dns.resolver
-import dns.rrset
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 from structlog.testing import CapturingLogger
 
+from tests.support.daemon import Daemon
 from tests.support.process import wait_until
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.host.settings import effective_settings
@@ -77,20 +74,17 @@ def test_a_wrong_setting_names_the_cure(settings: dict[str, Any], words: str) ->
     assert words in " ".join(refused.value.details)
 
 
+@pytest.mark.needs("dnsmasq")
 def test_nodes_are_found_by_srv_records(monkeypatch: pytest.MonkeyPatch) -> None:
-    with socket.socket(type=socket.SOCK_DGRAM) as server:
-        server.bind(("127.0.0.1", 0))
-
-        def answer() -> None:
-            asked, client = server.recvfrom(512)
-            said = dns.message.make_response(dns.message.from_wire(asked))
-            records = ("0 0 7380 b.test.", "0 0 9000 a.test.")
-            said.answer.append(dns.rrset.from_text(said.question[0].name, 1, "IN", "SRV", *records))
-            server.sendto(said.to_wire(), client)
-
-        threading.Thread(target=answer, daemon=True).start()
+    server = Daemon()
+    server.command = [
+        *("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"),
+        *("--bind-interfaces", "--listen-address=127.0.0.1", f"--port={server.port}"),
+        *("--srv-host=_tocsin._tcp.test,b.test,7380", "--srv-host=_tocsin._tcp.test,a.test,9000"),
+    ]
+    with server:
         resolver = dns.resolver.Resolver(configure=False)
-        resolver.port, resolver.nameservers = server.getsockname()[1], ["127.0.0.1"]
+        resolver.port, resolver.nameservers = server.port, ["127.0.0.1"]
         monkeypatch.setattr(dns.resolver, "default_resolver", resolver)
         found = PeerDiscovery.parse("srv:_tocsin._tcp.test").find_addresses()
     assert found == [Address("a.test", 9000), Address("b.test")]

@@ -8,11 +8,9 @@ import threading
 from contextlib import closing, contextmanager
 
 import pytest
-import trustme
-from joserfc import jwt
 from standardwebhooks import Webhook
 
-from tests.support.oidc_provider import new_key
+from tests.support.kubernetes import kubernetes, spawn
 from tests.support.postgres import new_database
 from tests.support.process import Tocsin, wait_until
 from tests.support.replicas import STEADY, command
@@ -23,6 +21,8 @@ from tocsin.domain.secret_sources import SecretSource
 from tocsin.node.external_secrets import make_external_secrets
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.readers import SourceOutage
+
+__all__ = ["kubernetes", "spawn"]
 
 POLICY = """
 path "secret/data/*" { capabilities = ["read"] }
@@ -389,44 +389,51 @@ def test_approle_logs_in_again_after_revocation(home, vault, target, tmp_path):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.needs("vault")
-def test_kubernetes_auth_uses_the_rotated_token_at_the_maximum_ttl(home, vault, target, tmp_path):
-    """Vault is real; the TokenReview endpoint that it calls is a mock."""
-    user = {"username": "system:serviceaccount:ops:tocsin", "uid": "1"}
-    pod = {"namespace": "ops", "serviceaccount": {"name": "tocsin", "uid": "1"}}
-    claims = {"sub": user["username"], "aud": ["vault"], "exp": 4 * 10**9, "kubernetes.io": pod}
-    claims["iat"] = 10**9
-    first, second = (jwt.encode({"alg": "RS256"}, claims, new_key()) for _ in range(2))
-    file = tmp_path / "token"
-    file.write_text(first)
-    review = {"status": {"authenticated": True, "user": user, "audiences": ["vault"]}}
-    with answering(lambda _: Answer(201, review)) as api:
-        vault.request("POST", "sys/auth/kubernetes", type="kubernetes")
-        vault.request(
-            "POST",
-            "auth/kubernetes/config",
-            kubernetes_host=api.url,
-            kubernetes_ca_cert=trustme.CA().cert_pem.bytes().decode(),
-            disable_local_ca_jwt=True,
+@pytest.mark.alone
+@pytest.mark.needs("linux", "vault", "etcd", "kubernetes")
+def test_kubernetes_auth_uses_the_rotated_token_at_the_maximum_ttl(
+    home, vault, target, tmp_path, kubernetes
+):
+    accounts, file = "/api/v1/namespaces/default/serviceaccounts", tmp_path / "token"
+
+    def create_account():
+        account = kubernetes.post(accounts, json={"metadata": {"name": "tocsin"}}).json()
+        token = kubernetes.post(f"{accounts}/tocsin/token", json={"spec": {"audiences": ["vault"]}})
+        file.write_text(token.json()["status"]["token"])
+        return account["metadata"]["uid"]
+
+    create_account()
+    vault.request("POST", "sys/auth/kubernetes", type="kubernetes")
+    vault.request(
+        "POST",
+        "auth/kubernetes/config",
+        kubernetes_host=str(kubernetes.base_url),
+        kubernetes_ca_cert=(tmp_path / "ca.crt").read_text(),
+        token_reviewer_jwt="admin",
+        disable_local_ca_jwt=True,
+    )
+    vault.request(
+        "POST",
+        "auth/kubernetes/role/tocsin",
+        bound_service_account_names="tocsin",
+        bound_service_account_namespaces="default",
+        audience="vault",
+        token_policies="tocsin",
+        token_max_ttl="6s",
+    )
+    login = {"vault_auth": "kubernetes", "vault_role": "tocsin", "vault_credential_file": file}
+    with serving(tmp_path, home, vault, **login, secret_refresh="1h") as node:
+        vault.put("default/pod", key="cached")
+        define(node, target, "app", "vault:secret/data/default/pod#key")
+        assert sent(node, target, "app") == "cached"
+        vault.put("default/pod", key="not read yet")
+        kubernetes.delete(f"{accounts}/tocsin").raise_for_status()
+        uid = create_account()
+        wait_until(
+            lambda: uid in str(vault.request("LIST", "identity/entity-alias/id")),
+            "a login with the new token",
         )
-        vault.request(
-            "POST",
-            "auth/kubernetes/role/tocsin",
-            bound_service_account_names="tocsin",
-            bound_service_account_namespaces="ops",
-            audience="vault",
-            token_policies="tocsin",
-            token_max_ttl="6s",
-        )
-        login = {"vault_auth": "kubernetes", "vault_role": "tocsin", "vault_credential_file": file}
-        with serving(tmp_path, home, vault, **login, secret_refresh="1h") as node:
-            vault.put("default/pod", key="cached")
-            define(node, target, "app", "vault:secret/data/default/pod#key")
-            assert sent(node, target, "app") == "cached"
-            vault.put("default/pod", key="not read yet")
-            file.write_text(second)
-            wait_until(lambda: api.asked[-1].body["spec"]["token"] == second, "another login")
-            assert sent(node, target, "app") == "cached"
+        assert sent(node, target, "app") == "cached"
 
 
 VAULT = {"vault_url": "https://vault.example.com", "secret_sources": "*=vault:secret"}

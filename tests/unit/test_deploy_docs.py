@@ -1,16 +1,20 @@
 """The commands of docs/operations/deployment.md, run as they stand there."""
 
+import base64
 import re
 import subprocess
 from pathlib import Path
 
 import pytest
 from pydantic import ValidationError
+from tests.support.kubernetes import kubernetes, spawn
 from tests.unit.deploy_files import ROOT, shell
 
 from tocsin.node.first_key import STRONG_KEY_LENGTH
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.encryption import parse_master_keys
+
+__all__ = ["kubernetes", "spawn"]
 
 
 def run(commands: str, folder: Path) -> None:
@@ -45,13 +49,18 @@ def test_the_service_of_systemd_has_a_first_key_that_others_cannot_read(tmp_path
     assert written.stat().st_mode & 0o777 == 0o600
 
 
-def test_the_kubernetes_secret_makes_a_first_key(tmp_path: Path) -> None:
-    kubectl = tmp_path / "kubectl"
-    kubectl.write_text('#!/bin/sh\nprintf "%s\\n" "$@" >> asked\n')
-    kubectl.chmod(0o755)
-    run(f"PATH={tmp_path}:$PATH\n{shell('Kubernetes')}", tmp_path)
-    asked = (tmp_path / "asked").read_text()
-    given = dict(re.findall(r"^--from-literal=(\w+)=(.*)$", asked, flags=re.MULTILINE))
+@pytest.mark.exhaustive
+@pytest.mark.alone
+@pytest.mark.needs("linux", "etcd", "kubernetes", "kubectl")
+def test_kubernetes_accepts_the_manifests_and_the_secret_has_keys(tmp_path, kubernetes) -> None:
+    connect = f"""kubectl() {{
+        {ROOT}/.tools/kubectl/bin/kubectl --kubeconfig=/dev/null --cache-dir={tmp_path}/cache \
+        --server={kubernetes.base_url} --certificate-authority={tmp_path}/ca.crt --token=admin "$@"
+    }}\n"""
+    # No pod starts here, so the rollout never ends.
+    run(connect + shell("Kubernetes").replace(" status ", " status --watch=false "), ROOT)
+    secret = kubernetes.get("/api/v1/namespaces/tocsin/secrets/tocsin").json()
+    given = {name: base64.b64decode(value).decode() for name, value in secret["data"].items()}
     check_keys(given)
     assert given["TOCSIN_DATABASE"].startswith("postgresql://")
 
