@@ -1,8 +1,4 @@
-"""A timer whose service a runner cannot reproduce becomes a job that starts that service."""
-
-import os
-import signal
-import subprocess
+"""The conversion of systemd timers. tests/hosts/test_timers.py runs them under systemd."""
 
 import pytest
 
@@ -13,16 +9,7 @@ from tests.cli.importing import (  # noqa: F401
     runner_file_fixture,
     units,
 )
-
-
-@pytest.fixture
-def path(tmp_path):
-    """A PATH whose systemctl and journalctl print their arguments; a start exits with STATUS."""
-    for name in ("systemctl", "journalctl"):
-        program = tmp_path / name
-        program.write_text(f'#!/bin/sh\necho {name} "$@"\n[ "$1" != start ] || ${{START:-true}}\n')
-        program.chmod(0o755)
-    return f"{tmp_path}:/usr/bin:/bin"
+from tocsin.cli.main import run
 
 
 @pytest.mark.parametrize(
@@ -38,30 +25,12 @@ def path(tmp_path):
         ("ExecStartPre=+/bin/ls", "prefix +"),
     ],
 )
-def test_a_service_that_a_runner_cannot_reproduce_is_kept(move, path, setting, reason):
+def test_a_service_that_a_runner_cannot_reproduce_is_kept(move, setting, reason):
     result = move(units(f"User=app\nExecStart=/bin/true\n{setting}"))
     assert "status" not in result.jobs[0]
     assert reason in result.text
     assert result.commands["sync"]["user"] == "root"
-    start, log = execute(result.commands["sync"], PATH=path).stdout.splitlines()
-    assert start == "systemctl start --wait sync.service"
-    assert log.startswith("journalctl ")
-
-
-def test_the_job_fails_with_its_service_and_stops_it_when_cancelled(move, path):
-    command = move(units("ExecStart=/bin/true"), "--keep-services").commands["sync"]
-    assert execute(command, PATH=path, START="exit 3").returncode == 3
-    with subprocess.Popen(
-        ["/bin/sh", "-c", command["script"]],
-        env={"PATH": path, "START": "exec sleep 600"},
-        stdout=subprocess.PIPE,
-        text=True,
-        start_new_session=True,
-    ) as process:
-        process.stdout.readline()
-        os.killpg(process.pid, signal.SIGTERM)
-        assert process.stdout.read() == "systemctl stop sync.service\n"
-    assert process.returncode == 143
+    assert "it starts sync.service" in result.text
 
 
 @pytest.mark.needs("systemd-analyze")
@@ -95,3 +64,56 @@ def test_an_interval_and_a_wait_for_the_network_need_no_systemd(move):
 def test_a_timer_that_fires_at_other_times_too_is_paused(move, timer, reason):
     result = move(units("ExecStart=/opt/sync", f"OnCalendar=daily\n{timer}"))
     assert (result.jobs[0]["status"], reason in result.text) == ("paused", True)
+
+
+def test_a_service_that_restarts_after_a_success_is_paused(move):
+    assert move(units("ExecStart=/opt/sync\nRestart=always")).jobs[0]["status"] == "paused"
+
+
+def test_an_empty_assignment_resets_what_it_resets_in_systemd(move):
+    timer = "OnCalendar=daily\nOnBootSec=\nOnUnitActiveSec=1h\nConditionHost=a\nConditionUser="
+    result = move(units("ExecStart=/opt/sync\nRequires=db.service\nRequires=", timer))
+    assert (result.jobs[0]["schedule"], result.jobs[0].get("status")) == ({"every": "1h"}, None)
+    assert "ConditionHost" not in result.commands["sync"]["script"]
+    assert "does not apply Requires" in result.text
+
+
+DAILY = "[Timer]\nOnCalendar=daily\n"
+
+
+def write_files(root, files):
+    for name, text in files.items():
+        (root / name).parent.mkdir(parents=True, exist_ok=True)
+        (root / name).write_text(text)
+
+
+def test_a_packaged_timer_is_read_with_its_overrides_and_refused_if_masked(move, tmp_path, capfd):
+    etc, packaged = tmp_path / "etc/systemd/system", "lib/systemd/system/purge@.timer"
+    write_files(tmp_path, {"lib/systemd/system/purge@.service": "ExecStart=/opt/purge 7"})
+    overrides = {
+        "purge@.timer.d/override.conf": "OnCalendar=\nOnCalendar=Sun 05:00",
+        "purge@a.service.d/override.conf": "User=nobody\nExecStart=\nExecStart=/opt/purge 365",
+    }
+    write_files(etc, overrides)
+    result = move(DAILY, "--set", "instance=a", name=packaged)
+    command = result.commands["purge-a"]
+    assert result.jobs[0]["schedule"]["oncalendar"] == "Sun 05:00"
+    assert (command["user"], command["argv"]) == ("nobody", ["/opt/purge", "365"])
+    assert "Warning" not in result.text
+    assert run(["discover", str(tmp_path / packaged)]) == 0
+    assert "Sun 05:00" in capfd.readouterr().out
+
+    (etc / "purge@.service").symlink_to("/dev/null")
+    result = move(DAILY, "--set", "instance=a", name=packaged)
+    assert (result.status, "purge@a.service is masked" in result.text) == (2, True)
+
+
+def test_a_timer_outside_the_directories_of_systemd_gets_a_warning(move, tmp_path):
+    write_files(tmp_path, {"purge.service": "ExecStart=/opt/purge"})
+    assert "systemctl cat purge.timer purge.service" in move(DAILY, name="purge.timer").text
+
+
+def test_a_timer_in_a_home_directory_runs_as_its_user(move, tmp_path):
+    folder = "home/alice/.config/systemd/user"
+    write_files(tmp_path / folder, {"sync.service": "ExecStart=/opt/sync"})
+    assert move(DAILY, name=f"{folder}/sync.timer").commands["sync"]["user"] == "alice"

@@ -10,8 +10,9 @@ from pathlib import Path
 from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.display.output import print_note
 from tocsin.cli.files.text_input import read_input
+from tocsin.cli.files.unit_files import read_timer_files
 from tocsin.importers.discovery.crontab import Crontab, make_crontab
-from tocsin.importers.discovery.timers import Timer, service_name
+from tocsin.importers.discovery.timers import Timer
 from tocsin.standalone.adopt.crontabs import SPOOLS
 
 BACKUP_SUFFIXES = (".dpkg-", ".rpm", ".bak", ".swp", "~")
@@ -68,21 +69,21 @@ def local_timers(*, everything: bool) -> Iterator[Timer]:
 
 
 def load_timer(path: str) -> Timer:
-    """Load a systemd timer and the service unit in the same directory.
+    """Load a systemd timer and its service, with their drop-ins.
 
     Raises ``CommandFailed`` if either file is missing or unreadable.
     """
-    text = read_input(path)
-    unit = service_name(text, Path(path).stem)
-    service = Path(path).parent / Path(unit).name
-    if not service.is_file():
-        raise usage_error(f"{path} starts {unit}, which is not in the same directory")
+    files = read_timer_files(path)
+    unit = files.service_name
+    if not files.service:
+        where = "systemd's directories" if files.is_installed else "the same directory"
+        raise usage_error(f"{path} starts {unit}, which is not in {where}")
     return Timer(
         unit=unit,
         title=path,
         edit=f"systemctl edit {unit}",
-        timer=text,
-        service=read_input(str(service)),
+        timer=files.timer,
+        service=files.service,
     )
 
 

@@ -193,7 +193,7 @@ def import_command(
     where = input_name(path)
     try:
         is_timer = runner_file and path.endswith(".timer")
-        text = read_timer_units(path) if is_timer else read_input(path)
+        text, options = read_timer_units(path, options) if is_timer else (read_input(path), options)
         known = Format(kind) if kind else detect_text_format(text) if text.strip() else None
         source = source or identify_source(
             path, is_per_host=known in {Format.CRONTAB, Format.SYSTEMD}

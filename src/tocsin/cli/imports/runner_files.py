@@ -2,16 +2,18 @@
 
 import os
 import pwd
+from dataclasses import replace
 from pathlib import Path
 
 from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.display.output import print_note
 from tocsin.cli.files.text_input import read_input
+from tocsin.cli.files.unit_files import read_timer_files
 from tocsin.files import write_private_file
 from tocsin.importers.commands.runner_file import CommandTable, append_commands, read_tables
-from tocsin.importers.discovery.timers import service_name
 from tocsin.importers.entries import ImportedEntry, move_job_into_command
 from tocsin.importers.errors import InvalidFile
+from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import ImportCollector
 
 
@@ -23,20 +25,17 @@ def current_user() -> str:
         return str(os.geteuid())
 
 
-def read_timer_units(path: str) -> str:
-    """Return the text of a systemd timer, its service and their override files."""
-    timer = Path(path).absolute()
-    text = _read_unit(timer)
-    name = Path(service_name(text, timer.stem)).name
-    for service in (timer.parent / name, timer.parent / f"{name.partition('@')[0]}@.service"):
-        if service.is_file():
-            return text + _read_unit(service)
-    return text
-
-
-def _read_unit(path: Path) -> str:
-    files = [path, *sorted(path.with_name(f"{path.name}.d").glob("*.conf"))]
-    return "".join(f"# {file}\n{read_input(str(file))}\n" for file in files)
+def read_timer_units(path: str, options: ImportOptions) -> tuple[str, ImportOptions]:
+    """Return a timer and its service with their drop-ins, and the options with the timer's user."""
+    files = read_timer_files(
+        path, instance=options.variables.get("instance", ""), user=options.user
+    )
+    if not files.is_installed:
+        print_note(
+            f"Warning: {path} is outside systemd's directories, so its host's overrides were not "
+            f"read; to include them, import: systemctl cat {Path(path).name} {files.service_name}"
+        )
+    return files.timer + files.service, replace(options, user=options.user or files.owner)
 
 
 def read_runner_commands(path: Path) -> dict[str, CommandTable]:

@@ -4,12 +4,16 @@ import re
 import shlex
 from collections import defaultdict
 from collections.abc import Mapping
-from pathlib import PurePosixPath
 from typing import Any
 
 from tocsin.domain.duration import format_duration
 from tocsin.importers.commands.service_start import build_condition_checks, build_start_script
-from tocsin.importers.commands.unit_commands import convert_commands, expand_specifiers, split_words
+from tocsin.importers.commands.unit_commands import (
+    convert_commands,
+    expand_specifiers,
+    split_words,
+    unit_specifiers,
+)
 from tocsin.importers.discovery.calendar import parse_timespan
 from tocsin.importers.discovery.timers import (
     require_foreground_service,
@@ -88,7 +92,7 @@ def _add_job(
         if not options.variables.get("instance"):
             raise Untranslatable("it is a template; pass --set instance=VALUE")
         stem += options.variables["instance"]
-    unit = expand_specifiers(service_name(units[name], stem), _unit_specifiers(f"{stem}.timer"))
+    unit = expand_specifiers(service_name(units[name], stem), unit_specifiers(f"{stem}.timer"))
     text = units.get(unit) or units.get(re.sub(r"@.+\.", "@.", unit))
     if text is None:
         raise Untranslatable(f"{unit} is missing; pass: systemctl cat {name} {unit}")
@@ -101,7 +105,7 @@ def _add_job(
     if jitter := parse_timespan(get_last_value(timer, "RandomizedDelaySec") or "0"):
         schedule["jitter"] = format_duration(jitter)
     command, timeout, comment = _build_command(unit, service, options, is_user_unit=is_user_unit)
-    if checks := build_condition_checks(timer, _unit_specifiers(f"{stem}.timer")):
+    if checks := build_condition_checks(timer, unit_specifiers(f"{stem}.timer")):
         script = command.get("script") or f"exec {shlex.join(command.pop('argv'))}"
         command["script"] = "\n".join([*checks, script])
     ignored = [key for key in timer if _ADVISORY_IN_TIMER.fullmatch(key)]
@@ -137,6 +141,8 @@ def _find_pause_reason(timer: Unit, service: Unit) -> str:
         return f"a job has one schedule, and the timer has {' and '.join(schedules)}"
     if is_setting_enabled(service, "RefuseManualStart"):
         return "only its timer may start the service; remove RefuseManualStart"
+    if (restart := get_last_value(service, "Restart")) in {"always", "on-success"}:
+        return f"its service has Restart={restart}, so a run would never end"
     missing = [
         key
         for key in timer
@@ -156,7 +162,7 @@ def _build_command(
     if not options.keep_services:
         try:
             ignored = _find_ignored_settings(service)
-            command = _convert_service(service, _unit_specifiers(unit), is_user_unit=is_user_unit)
+            command = _convert_service(service, unit_specifiers(unit), is_user_unit=is_user_unit)
             return (
                 command | {"user": command["user"] or owner},
                 _service_timeout(service),
@@ -185,15 +191,6 @@ def _find_ignored_settings(service: Unit) -> list[str]:
     if needed:
         raise Untranslatable(f"a runner does not apply {', '.join(needed)}")
     return ignored
-
-
-def _unit_specifiers(unit: str) -> dict[str, str]:
-    stem = PurePosixPath(unit).stem
-    prefix, _, instance = stem.partition("@")
-    unescaped = re.sub(
-        r"\\x([0-9a-f]{2})", lambda code: chr(int(code[1], 16)), instance.replace("-", "/")
-    )
-    return {"%": "%", "n": unit, "N": stem, "p": prefix, "i": instance, "I": unescaped}
 
 
 def _convert_service(

@@ -4,6 +4,7 @@ import re
 import shlex
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 from typing import Any
 
 from tocsin.importers.errors import Untranslatable
@@ -22,6 +23,16 @@ class _CommandLine:
     words: Sequence[str]
     ignores_failure: bool
     expands_variables: bool
+
+
+def unit_specifiers(unit: str) -> dict[str, str]:
+    """Return the specifiers that follow from a unit's name."""
+    stem = PurePosixPath(unit).stem
+    prefix, _, instance = stem.partition("@")
+    unescaped = re.sub(
+        r"\\x([0-9a-f]{2})", lambda code: chr(int(code[1], 16)), instance.replace("-", "/")
+    )
+    return {"%": "%", "n": unit, "N": stem, "p": prefix, "i": instance, "I": unescaped}
 
 
 def expand_specifiers(text: str, specifiers: Mapping[str, str]) -> str:

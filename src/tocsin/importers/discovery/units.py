@@ -14,6 +14,12 @@ _EXIT_STATUSES = {name: code for code, name in enumerate(_LSB_STATUSES.split())}
 }
 """The exit status names of ``systemd.exec(5)``."""
 
+_SHARED_LIST = re.compile(r"Condition|Assert|On(?=Calendar|\w+Sec)")
+"""Settings with the same match form one list, which an empty value for any of them resets."""
+_NEVER_RESET = re.compile(
+    r"After|Before|Wants|Requires|Requisite|BindsTo|PartOf|Conflicts|OnFailure|OnSuccess"
+)
+
 Unit = dict[str, list[str]]
 
 
@@ -28,7 +34,11 @@ def parse_unit(text: str) -> Unit:
             continue
         if value.strip():
             settings.setdefault(name.rstrip(), []).append(value.strip())
-        else:
+        elif shared := _SHARED_LIST.match(name):
+            for other in filter(_SHARED_LIST.match, list(settings)):
+                if other.startswith(shared[0]):
+                    del settings[other]
+        elif not _NEVER_RESET.fullmatch(name.rstrip()):
             settings.pop(name.rstrip(), None)
     return settings
 
