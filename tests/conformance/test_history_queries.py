@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from tests.support.access import build_audit
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, every
-from tocsin.domain.alerts.incident import Severity
+from tocsin.domain.alerts.incident import Severity, Trouble
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.sql.ids import min_id_at_time
@@ -57,3 +57,14 @@ async def test_the_newest_pauses_come_in_their_order(store: Store) -> None:
     await store.add_audit(entries)
     found = await store.list_pauses("default", until=NOW + 5, limit=2)
     assert [(one.at - NOW, one.action) for one in found] == [(1, "job.resume"), (4, "job.pause")]
+
+
+async def test_a_monitor_with_a_lone_surrogate_in_its_error_is_swept_and_found_by_name(store):
+    desk = await AlertDesk(store).open()
+    await desk.rule(troubles=(Trouble.MISSED,))
+    await desk.fail("feed", error="cut \ud83d")
+    assert await desk.incidents() == []
+    await desk.rule()
+    await store.reconcile_alerts(desk.clock.now(), full=True)
+    assert await desk.down() == {1: ["feed"]}
+    assert (await store.list_incidents(IncidentQuery(subject="feed"))).items

@@ -128,3 +128,16 @@ def test_the_first_run_of_a_new_job_does_not_start_just_before_a_scheduled_run(r
         assert [one.delay < 0.1 for one in scheduled(site, rival)] == [True]
 
     simulate(story)
+
+
+@pytest.mark.parametrize("store", EVERY_STORE)
+def test_a_job_with_the_pool_only_in_its_metadata_does_not_delay_a_backfill(store):
+    async def story(site):
+        await site.api("PUT", "/pools/db", {"rate": "1/minute"})
+        await site.add_job("other", MINUTELY, overlap="skip", metadata={"pool": "db"})
+        await site.add_job(pool="db")
+        await site.backfill()
+        await asyncio.sleep(30)
+        assert site.periods() == NOONS[:1]
+
+    simulate(story, store)

@@ -15,6 +15,7 @@ from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.sql.compiler import SQLCompiler
 
 from tocsin.store.sql.id_lists import InIdList
+from tocsin.store.sql.json_fields import JsonField
 
 JSON_LINES: Final = "string_to_array(%s::text, chr(10), 'null')"
 """SQL for an array of JSON texts, avoiding a literal's slow-to-parse escaped quotes."""
@@ -108,6 +109,15 @@ def _encode_element(value: Any) -> str:
     if isinstance(value, int):
         return _encode_integer_array((value,))[1:-1]
     return _encode_text_array((value,))[1:-1]
+
+
+@compiles(JsonField, "postgresql")
+def _compile_json_field(element: JsonField, compiler: SQLCompiler, **options: Any) -> str:
+    column, key = (compiler.process(clause, **options) for clause in element.clauses)
+    # PostgreSQL rejects a document with an escaped NUL or lone surrogate, so escapes become text.
+    field = rf"CAST(replace({column}, E'\\u', E'\\/u') AS json) ->> {key}"
+    # Before version 16 it cannot test for valid JSON; this skips a truncated row.
+    return f"CASE WHEN right({column}, 1) = '}}' THEN {field} END"
 
 
 @compiles(InIdList, "postgresql")

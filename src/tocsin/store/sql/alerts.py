@@ -52,6 +52,7 @@ from tocsin.store.sql.incidents import (
     query_incidents,
     save_incidents,
 )
+from tocsin.store.sql.json_fields import json_equals
 from tocsin.store.sql.metadata_keys import get_metadata, swap_metadata
 from tocsin.store.sql.monitoring_rows import DELIVERY
 from tocsin.store.sql.monitoring_tables import (
@@ -272,7 +273,7 @@ class SqlAlerts(StoreBase, AlertStore):
         query = select(incidents.c.id, incidents.c.number).where(text(OPEN))
         if namespace is not None:
             query = query.where(incidents.c.namespace == namespace)
-        query = query.where(incidents.c.data.contains('"undeliverable":true'))
+        query = query.where(json_equals(incidents.c.data, "undeliverable", value=True))
         return {row.id: row.number for row in conn.execute(query)}
 
     @override

@@ -40,12 +40,13 @@ from tocsin.store.sql.executions import WITHOUT_BODIES
 from tocsin.store.sql.expected_releases import load_expected_releases
 from tocsin.store.sql.history import moving_until
 from tocsin.store.sql.ids import is_id, min_id_at_time
+from tocsin.store.sql.json_fields import json_equals
 from tocsin.store.sql.live import READ_JOB, write_cancellations
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.parent_results import load_result_time
 from tocsin.store.sql.pool_entries import load_pools_in_use
 from tocsin.store.sql.requests import find_duplicate_request, store_request
-from tocsin.store.sql.rows import dump_json, execution_from_row
+from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.signals import AlertWork
 from tocsin.store.sql.tables import LIVE, PAST_PARENTS, executions, jobs, timers
 
@@ -102,21 +103,7 @@ _ABOUT_TO_START = select(backfills.c.job_id).where(
 )
 _RELEASED_SOON = select(jobs.c.id).where(jobs.c.id.in_(bindparam("released", expanding=True)))
 _rivals = union_all(select(_DUE_SOON), _ABOUT_TO_START, _RELEASED_SOON).subquery()
-_COUNT_POOL_RIVALS = (
-    select(func.count())
-    .where(
-        select(jobs.c.id)
-        .where(
-            jobs.c.id == _rivals.c.job_id,
-            jobs.c.namespace == bindparam("space"),
-            jobs.c.spec.contains(bindparam("field")),
-        )
-        .correlate(_rivals)
-        .scalar_subquery()
-        .is_not(None)
-    )
-    .select_from(_rivals)
-)
+_RIVAL = select(jobs.c.id).where(jobs.c.id == _rivals.c.job_id).correlate(_rivals)
 
 
 class SqlBackfills(StoreBase, BackfillStore):
@@ -319,13 +306,12 @@ def _pool_has_room(
     if state is None or state.first_due is not None or not state.load.free_slots(1):
         return False
     until = now + pool_horizon(state.load, estimate)
-    parameters = {
-        "space": job.namespace,
-        "field": f'"pool":{dump_json(pool)}',
-        "until": until,
-        "released": [job_id for job_id, at in releases.items() if at <= until],
-    }
-    needed = 1 + (conn.scalar(_COUNT_POOL_RIVALS, parameters) or 0)
+    in_pool = _RIVAL.where(
+        jobs.c.namespace == job.namespace, json_equals(jobs.c.spec, "pool", pool)
+    )
+    count = select(func.count()).select_from(_rivals).where(in_pool.scalar_subquery().is_not(None))
+    released = [job_id for job_id, at in releases.items() if at <= until]
+    needed = 1 + (conn.scalar(count, {"until": until, "released": released}) or 0)
     return state.load.free_slots(needed) == needed
 
 

@@ -25,6 +25,7 @@ from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery, IncidentQuer
 from tocsin.store.port.page import Page
 from tocsin.store.sql.ids import FIRST_ID, LAST_ID, is_id, min_id_at_time
 from tocsin.store.sql.incidents import load_incident_views, query_incidents
+from tocsin.store.sql.json_fields import json_equals, json_includes
 from tocsin.store.sql.monitoring_rows import DELIVERY, SUBJECT
 from tocsin.store.sql.monitoring_tables import (
     OPEN,
@@ -111,14 +112,13 @@ def _incident_conditions(query: IncidentQuery) -> list[Any]:
         # An expression, or SQLite may sort all closed incidents by their index.
         conditions.append(func.coalesce(incidents.c.closed_at, -1) >= 0)
     if query.severity is not None:
-        conditions.append(incidents.c.data.contains(f'"severity":"{query.severity}"'))
+        conditions.append(json_equals(incidents.c.data, "severity", query.severity.value))
     if _is_by_subject(query):
         if query.namespace is not None:
             conditions.append(incidents.c.namespace == query.namespace)
     elif query.subject is not None:
         subjects = incident_subjects.c
-        # Also matches deleted subjects. Names need no JSON escaping.
-        named = subjects.data.contains(f'"name":"{query.subject}"', autoescape=True)
+        named = json_equals(subjects.data, "name", query.subject)  # Also matches deleted subjects.
         same = subjects.subject_id == query.subject if is_id(query.subject) else named
         conditions.append(_has_subject(same))
     if query.any_tags is not None:
@@ -165,13 +165,8 @@ def _load_view_filtered_by_tags(
 def find_deliveries(conn: Connection, state: IncidentState, limit: int) -> Sequence[Delivery]:
     """Return an incident's deliveries, newest first."""
     table = deliveries.c
-    # The list of a digest's incidents is the only array in a delivery.
-    in_digest = [
-        table.data.like(f'%"digest_of":[{before}{state.number}{after}%')
-        for before in ("", "%,")
-        for after in (",%]", "]")
-    ]
-    mentions = or_(table.data.contains(f'"incident_id":"{state.id}"'), *in_digest)
+    in_digest = json_includes(table.data, "digest_of", state.number)
+    mentions = json_equals(table.data, "incident_id", state.id) | in_digest
     rows = select(notices.c.channel, notices.c.due_at).where(notices.c.incident_id == state.id)
     found: list[Row[Any]] = []
     for channel, due_at in conn.execute(rows).all():

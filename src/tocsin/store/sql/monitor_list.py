@@ -11,6 +11,7 @@ from tocsin.domain.monitors.model import Health
 from tocsin.store.port import Cursor, Page
 from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorSort, MonitorWithState
 from tocsin.store.sql.ids import is_id
+from tocsin.store.sql.json_fields import json_equals
 from tocsin.store.sql.monitoring_rows import try_decode_monitor
 from tocsin.store.sql.monitoring_tables import monitor_tags, monitors, watches
 from tocsin.store.sql.rows import sanitize_text
@@ -19,11 +20,10 @@ from tocsin.store.sql.search import contains_text
 ORDER = (Health.DOWN, Health.UNKNOWN, Health.LATE, Health.NEW, Health.PAUSED, Health.UP)
 """Health values, most urgent first."""
 
-# The stored form of `MonitorState.alerting`. Quotes within JSON strings are escaped, so user text
-# cannot match.
-_SILENT = watches.c.health.in_([Health.NEW.value, Health.UNKNOWN.value]) & or_(
-    watches.c.data.contains('"told":true'), watches.c.data.contains('"told": true')
-)
+IS_ALERTING = json_equals(watches.c.data, "told", value=True)
+"""``MonitorState.alerting`` in SQL."""
+
+_SILENT = watches.c.health.in_([Health.NEW.value, Health.UNKNOWN.value]) & IS_ALERTING
 
 
 def list_monitors(conn: Connection, query: MonitorQuery) -> Page[MonitorWithState]:

@@ -154,7 +154,10 @@ partial_index("incidents_look", incidents.c.look_at, where=CHECK_SCHEDULED)
 STILL_DOWN = "recovered_at IS NULL"
 """Matches the unrecovered subjects of open incidents."""
 NOT_RECOVERED = """data NOT LIKE '%"recovered_at":%'"""
-"""Also matches subjects whose incident closed while they were down."""
+"""Also matches subjects whose incident closed while they were down.
+
+This index predicate is exact only while no field of ``Subject`` has keys that a user chooses.
+"""
 
 incident_subjects = Table(
     "incident_subjects",

@@ -21,6 +21,7 @@ from tocsin.domain.monitors.model import REPORTS_KEPT, Monitor
 from tocsin.domain.monitors.state import RESULTS, ReportStatus
 from tocsin.store.sql.dependency_tables import parent_results
 from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.json_fields import json_equals
 from tocsin.store.sql.monitoring_rows import report_from_row
 from tocsin.store.sql.monitoring_tables import reports
 from tocsin.store.sql.tables import executions
@@ -47,11 +48,10 @@ _EXPIRE = delete(parent_results).where(
     _result.at < bindparam("before"),
 )
 _period = func.coalesce(_run.original_fire_time, _run.fire_time)
-_context = func.coalesce(_run.context, "")
 # `Execution.counts_for_children` in SQL.
 _COUNTS_FOR_CHILDREN = or_(
-    _context.contains('"for_children":true'),
-    _run.input.is_(None) & ~_context.contains('"partial":true'),
+    json_equals(_run.context, "for_children", value=True),
+    _run.input.is_(None) & ~json_equals(_run.context, "partial", value=True),
 )
 _SUCCESSES = select(_period).where(
     _run.job_id == bindparam("of"),

@@ -36,7 +36,9 @@ from tocsin.store.sql.incidents import request_review
 from tocsin.store.sql.job_activity import load_activities, load_recent_executions
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.job_deadlines import clear_deadlines, request_checks, update_deadline
+from tocsin.store.sql.json_fields import json_equals, json_has_array
 from tocsin.store.sql.metadata_keys import get_metadata
+from tocsin.store.sql.monitor_list import IS_ALERTING
 from tocsin.store.sql.monitoring_rows import MONITOR_STATE, monitor_from_row
 from tocsin.store.sql.monitoring_tables import (
     HAS_PENDING,
@@ -124,7 +126,7 @@ _FAILING_JOBS = select(health).where(
         select(timers.c.fire_at).where(timers.c.job_id == health.c.job_id).scalar_subquery() > 0,
     ),
 )
-_IS_SILENT = text(OPEN_ATTEMPT), deferred_attempts.c.data.contains('"silent":true')
+_IS_SILENT = text(OPEN_ATTEMPT), json_equals(deferred_attempts.c.data, "silent", value=True)
 _HAS_NO_INCIDENT = (
     executions.c.id == deferred_attempts.c.execution_id,
     executions.c.finished_at.is_(None),
@@ -149,14 +151,14 @@ _IS_FAILING = select(
 )
 _DOWN_MONITORS = select(watches.c.monitor_id).where(
     text(NOT_UP),
-    watches.c.data.contains('"told":true'),
+    IS_ALERTING,
     last_incident_end(watches.c.monitor_id) < FOREVER,
 )
 _channel_due = select(channel_states.c.due_at).where(
     channel_states.c.namespace == notices.c.namespace, channel_states.c.channel == notices.c.channel
 )
 _LEGACY = union_all(
-    select(incidents.c.id).where(text(OPEN), ~incidents.c.data.contains('"route":[')),
+    select(incidents.c.id).where(text(OPEN), ~json_has_array(incidents.c.data, "route")),
     select(notices.c.incident_id).where(
         text(HAS_PENDING),
         or_(notices.c.priority.is_(None), _channel_due.scalar_subquery().is_(None)),

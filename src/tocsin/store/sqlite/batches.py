@@ -22,6 +22,7 @@ from sqlalchemy.sql.compiler import SQLCompiler
 
 from tocsin.store.sql.bulk_query import AnySelect, fetch_rows
 from tocsin.store.sql.id_lists import InIdList
+from tocsin.store.sql.json_fields import JsonField
 
 SIZES: Final = (200, 100, 60, 40, 20)
 """Rows per statement; any remainder takes one more. Each prepared size costs memory."""
@@ -86,6 +87,18 @@ def _aggregate(query: str, columns: tuple[str, ...]) -> str:
         WITH bulk({names}) AS ({query})
         SELECT json_group_array(json_array({names})) FILTER (WHERE {fits or "true"}), count(*)
         FROM bulk"""  # noqa: S608  # from constants
+
+
+@compiles(JsonField, "sqlite")
+def _compile_json_field(element: JsonField, compiler: SQLCompiler, **options: Any) -> str:
+    column, key = (compiler.process(clause, **options) for clause in element.clauses)
+    field = f"({column}, '$.' || {key})"
+    # SQLite extracts booleans as numbers.
+    return (
+        f"CASE WHEN NOT json_valid({column}) THEN NULL "
+        f"WHEN json_type{field} IN ('true', 'false') THEN json_type{field} "
+        f"ELSE json_extract{field} END"
+    )
 
 
 @compiles(InIdList, "sqlite")
