@@ -275,6 +275,56 @@ async def test_a_weekend_cannot_take_all_runs_from_a_job(api, office):
     assert "the job friday without runs" in refusal.text
 
 
+def weekly_file(weekend, day):
+    schedule = DAILY | {"cron": f"0 9 * * {day}"}
+    resources = {
+        "calendars": [{"name": "office", "weekend": weekend}],
+        "silences": [{"name": "window", "recurring": schedule, "duration": "1h"}],
+        "monitors": [{"name": "feed", "schedule": schedule}],
+        "jobs": [
+            JOB | {"name": "weekly", "schedule": schedule},
+            {"name": "child", "after": ["weekly"], "target": JOB["target"]},
+        ],
+    }
+    return {"owner": "shop", "prune": True, "resources": resources}
+
+
+async def apply_errors(api, file):
+    steps = (await api.ask("POST", "/api/v1/apply", json=file)).json()["steps"]
+    return {step["name"]: str(step["error"]) for step in steps if step.get("error")}
+
+
+async def next_runs(api):
+    jobs = (await api.get(JOBS))["items"]
+    return {
+        (await api.get("/api/v1/monitors/feed"))["due_at"],
+        *(job["next_fire_at"] for job in jobs),
+    }
+
+
+async def test_one_file_swaps_a_weekend_day_with_the_day_of_its_schedules(api):
+    assert await apply_errors(api, weekly_file(["sat", "sun"], "FRI")) == {}
+    assert await apply_errors(api, weekly_file(["fri", "sat"], "SUN")) == {}
+    assert await next_runs(api) == {"2026-01-04T09:00:00Z"}
+
+
+@pytest.mark.parametrize(
+    ("kind", "mistake"),
+    [
+        ("job", {"schedule": DAILY | {"cron": "0 9 * * FRI"}}),
+        ("job", {"pool": "missing"}),
+        ("monitor", {"name": "renamed", "grace": "soon"}),
+        ("silence", {"duration": "long"}),
+    ],
+)
+async def test_a_file_cannot_leave_a_schedule_on_the_new_weekend(api, kind, mistake):
+    await apply_errors(api, weekly_file(["sat", "sun"], "FRI"))
+    file = weekly_file(["fri", "sat"], "SUN")
+    file["resources"][f"{kind}s"][0] |= mistake
+    assert f"would break {kind} " in (await apply_errors(api, file))["office"]
+    assert await next_runs(api) == {"2026-01-02T09:00:00Z"}
+
+
 async def test_a_healthchecks_client_keeps_a_monitors_calendar(api, office):
     monitor = await api.ask("PUT", "/api/v1/monitors/feed", status=201, json={"schedule": DAILY})
     uuid = monitor.json()["ping_url"].rpartition("/")[2]

@@ -13,6 +13,8 @@ from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build, drive
 from tests.support.build import SECOND
 from tocsin.cluster.bus import WorkDue
+from tocsin.domain.credentials import CAPABILITY
+from tocsin.domain.instant import format_instant
 
 POOLS = "/api/v1/pools"
 DB = f"{POOLS}/db"
@@ -71,6 +73,30 @@ async def test_a_job_needs_an_existing_pool_and_keeps_it_from_deletion(api):
     assert (conflict["code"], "such as a;" in conflict["detail"]) == ("pool_in_use", True)
     assert "pool" not in (await api.ask("PATCH", f"{JOBS}/a", json={"pool": None})).json()
     await api.ask("DELETE", f"{POOLS}/orders-db", status=204)
+
+
+async def test_a_one_off_job_releases_its_pool_and_credential_when_its_run_ends(api):
+    credential = "/api/v1/credentials/shop"
+    await api.ask("PUT", "/api/v1/secrets/TOKEN", status=201, json={"value": "not-a-real-token"})
+    oauth = {
+        "type": "oauth2",
+        "origins": ["https://shop.example"],
+        "token_url": "https://shop.example/token",
+        "client_id": "tocsin",
+        "client_secret": "{{ secret.TOKEN }}",
+    }
+    await api.ask("PUT", credential, status=201, json=oauth)
+    await api.ask("PUT", DB, status=201, json={"concurrency": 1})
+    now = api.clock.now + SECOND
+    target = {"url": "https://shop.example", "credential": "shop"}
+    await api.create(schedule={"at": format_instant(now)}, target=target, pool="db")
+    await drive.join(api.store, "inc-a", now=now)
+    claim = await drive.claim_one(api.store, now, capabilities=frozenset({CAPABILITY}))
+    for path in (DB, credential):
+        await api.ask("DELETE", path, status=409)
+    await drive.record(api.store, build.succeed(claim, now), now=now)
+    for path in (DB, credential):
+        await api.ask("DELETE", path, status=204)
 
 
 async def test_a_job_cannot_join_a_pool_while_an_old_node_would_ignore_it(api):

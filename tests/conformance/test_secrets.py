@@ -1,11 +1,12 @@
 """The port: secrets."""
 
 import asyncio
+from collections import Counter
 from dataclasses import replace
 from typing import Any
 
 from tests.support.build import NO_LIMITS, NOW, URL, job
-from tests.support.drive import add
+from tests.support.drive import add, user_names
 from tocsin.domain.job import JobStatus
 from tocsin.domain.targets.http import BearerAuth, BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget
@@ -95,6 +96,10 @@ async def test_the_change_marker_changes_with_each_write(store: Store) -> None:
     await note()
 
 
+async def count_uses(store, namespace):
+    return Counter(user.reference.name for user in await store.find_users(namespace, "secret"))
+
+
 async def test_uses_are_counted_by_job(store: Store) -> None:
     def using(**fields: Any) -> HttpTarget:
         return HttpTarget(**{"url": URL, **fields})
@@ -111,9 +116,9 @@ async def test_uses_are_counted_by_job(store: Store) -> None:
         job("log", target=LogTarget(text="a secret")),
         job("elsewhere", target=using(signing="G"), namespace="other"),
     )
-    assert await store.count_secret_uses("default") == {"A": 2, "B": 2, "C": 1, "D": 1, "E": 1}
-    assert await store.count_secret_uses("other") == {"G": 1}
-    assert await store.count_secret_uses("nobody") == {}
+    assert await count_uses(store, "default") == {"A": 2, "B": 2, "C": 1, "D": 1, "E": 1}
+    assert await count_uses(store, "other") == {"G": 1}
+    assert await count_uses(store, "nobody") == {}
 
 
 async def test_the_users_of_a_credential_are_listed(store: Store) -> None:
@@ -122,11 +127,11 @@ async def test_the_users_of_a_credential_are_listed(store: Store) -> None:
     one = job("one", target=using)
     elsewhere = job("elsewhere", target=using, namespace="other")
     await add(store, job("two", target=using), one, job("body", target=similar), elsewhere)
-    assert await store.jobs_using_credential("default", "a_b", limit=5) == ["one", "two"]
-    assert await store.jobs_using_credential("default", "a_b", limit=1) == ["one"]
+    assert await user_names(store, "default", "credential", "a_b", limit=5) == ["one", "two"]
+    assert await user_names(store, "default", "credential", "a_b", limit=1) == ["one"]
     gone = replace(one, version=2, status=JobStatus.DELETED)
     await store.change_job(gone, if_version=1, timer=None, limits=NO_LIMITS, now=NOW)
-    assert await store.jobs_using_credential("default", "a_b", limit=5) == ["two"]
+    assert await user_names(store, "default", "credential", "a_b", limit=5) == ["two"]
 
 
 async def test_deleted_jobs_use_nothing(store: Store) -> None:
@@ -134,4 +139,4 @@ async def test_deleted_jobs_use_nothing(store: Store) -> None:
     await add(store, one)
     gone = replace(one, version=2, status=JobStatus.DELETED)
     await store.change_job(gone, if_version=1, timer=None, limits=NO_LIMITS, now=NOW)
-    assert await store.count_secret_uses("default") == {}
+    assert await count_uses(store, "default") == {}

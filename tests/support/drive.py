@@ -233,3 +233,8 @@ async def rewind_all(store: Store, now: Millis, *, limit: int = 500) -> list[str
         if part.next is None:
             return sorted(set(moved))
         part = await store.rewind(now=now, decide=decide, after=part.next, limit=limit)
+
+
+async def user_names(store, *resource, **options):
+    """The names of the users of a resource, given by namespace, kind and name."""
+    return [user.name for user in await store.find_users(*resource, **options)]

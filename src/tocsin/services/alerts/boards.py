@@ -9,8 +9,9 @@ from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, MINUTE
 from tocsin.domain.job import Json
+from tocsin.domain.references import Reference
 from tocsin.services.alerts.schemas import BoardIn
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService, Reference
+from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.validation import validate_input
 from tocsin.store.port.documents import Document, DocumentKind

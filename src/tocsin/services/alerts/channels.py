@@ -13,11 +13,12 @@ from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.formats import CHANNEL_SECRETS
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
+from tocsin.domain.references import Reference
 from tocsin.domain.resources import SECRET
 from tocsin.services.alerts.channel_secrets import ChannelSecrets, without_references
 from tocsin.services.alerts.report_channels import ON_CALL_KINDS
 from tocsin.services.alerts.schemas import ChannelIn
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService, Reference
+from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
 from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
@@ -150,8 +151,8 @@ class ChannelService(DocumentService):
         await super().delete(name)
 
     async def _find_senders(self, name: str) -> str | None:
-        jobs = await self._store.jobs_using_channel(self._scope.namespace, name, limit=5)
-        return f"jobs send their output to {name}, such as {', '.join(jobs)}" if jobs else None
+        jobs = await self._list_some_users(name)
+        return f"jobs send their output to {name}, such as {jobs}" if jobs else None
 
     async def _check_settings(self, kind: ChannelKind, written: ChannelSecrets) -> None:
         """Validate settings with their secrets filled in, as far as this node has the values."""

@@ -17,6 +17,7 @@ from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.policy import Rule, Silence, SubjectSelector
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
+from tocsin.domain.references import Reference, calendar_references
 from tocsin.domain.schedule import Schedule, parse_schedule, schedule_from_json
 from tocsin.services.alerts.schemas import (
     RuleIn,
@@ -24,7 +25,7 @@ from tocsin.services.alerts.schemas import (
     SilenceIn,
 )
 from tocsin.services.calendars.lookup import with_calendar
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService, Reference
+from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
 from tocsin.services.common.durations import read_duration, read_optional_duration
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.validation import add_problem, validate_input
@@ -137,8 +138,7 @@ class SilenceService(DocumentService):
     @override
     def references(self, document: Document) -> Iterable[Reference]:
         recurring = silence_from_json(document.name, document.data).recurring
-        if recurring is not None and recurring.calendar is not None:
-            yield Reference("recurring.calendar", DocumentKind.CALENDAR, recurring.calendar)
+        return calendar_references(recurring, "recurring")
 
     def _is_quick(self, silence: Silence, before: Document | None) -> bool:
         # A quick silence that an editor changes becomes an ordinary one.

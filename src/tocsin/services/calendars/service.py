@@ -5,7 +5,7 @@ from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, Self
 
 from typing_extensions import override
 
@@ -19,8 +19,10 @@ from tocsin.domain.calendars.model import (
 )
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.references import Reference
 from tocsin.domain.rehearsal import Rehearsal
 from tocsin.domain.rehearsal.calendars import rehearse_calendar
+from tocsin.domain.resources import JOB
 from tocsin.services.calendars.definitions import read_calendar
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import DocumentContent, DocumentService
@@ -52,6 +54,7 @@ class CalendarService(DocumentService):
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._keeps_holidays = True
+        self._checks_users = True
         self._one_thread = asyncio.Lock()
 
     @override
@@ -63,11 +66,18 @@ class CalendarService(DocumentService):
         require_name(name, "name")
         before = next((one for one in await self.list() if one.name == name), None)
         after = await self._read(name, data, before)
-        users = await self._store.find_calendar_users(self._scope.namespace, name)
-        others = dict(users.other_schedules())
+        namespace = self._scope.namespace
+        users = await self._store.find_users(namespace, self.kind, name)
+        names = [user.name for user in users if user.kind == JOB]
+        jobs = [job for _, job in sorted((await self._store.find_jobs(namespace, names)).items())]
+        others = {
+            str(user): schedule
+            for user in users
+            if user.kind != JOB and (schedule := user.reference.schedule)
+        }
         async with self._one_thread:
             rehearsal = await asyncio.to_thread(
-                rehearse_calendar, users.jobs, others, after.open_days, self._now()
+                rehearse_calendar, jobs, others, after.open_days, self._now()
             )
         old = None if before is None else calendar_from_json(before.data)
         return CalendarChange(before=old, after=after, rehearsal=rehearsal)
@@ -89,6 +99,17 @@ class CalendarService(DocumentService):
             await service.put(name, definition, match=match)
         return change
 
+    def for_plan(self) -> Self:
+        """Return a copy that does not check stored schedules, which a file may change too."""
+        service = copy(self)
+        service._checks_users = False
+        return service
+
+    def leaves_no_runs(self, weekend: frozenset[int], reference: Reference) -> bool:
+        """Whether a weekend takes all regular runs from the schedule that has a reference."""
+        schedule = reference.schedule
+        return schedule is not None and not outlasts_dates(schedule, weekend, self._now() // DAY)
+
     async def _read(self, name: str, data: object, before: Document | None) -> Calendar:
         old = None if before is None else calendar_from_json(before.data)
         previous = old if self._keeps_holidays else None
@@ -99,10 +120,9 @@ class CalendarService(DocumentService):
         else:
             calendar = read()
         weekend = calendar.open_days.weekend
-        if old is not None and not weekend <= old.open_days.weekend:
-            users = await self._store.find_calendar_users(self._scope.namespace, name)
-            for user, schedule in users.schedules():
-                if not outlasts_dates(schedule, weekend, self._now() // DAY):
+        if self._checks_users and old is not None and not weekend <= old.open_days.weekend:
+            for user in await self._store.find_users(self._scope.namespace, self.kind, name):
+                if self.leaves_no_runs(weekend, user.reference):
                     message = f"would leave the {user} without runs; change its schedule first"
                     raise InvalidInput.of("weekend", message, "never_fires")
         return calendar

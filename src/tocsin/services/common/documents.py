@@ -3,7 +3,7 @@
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Annotated, Any, Final, NamedTuple
+from typing import Annotated, Any, Final
 
 from pydantic import Field
 from typing_extensions import TypedDict
@@ -12,6 +12,7 @@ from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
 from tocsin.domain.job import Json
 from tocsin.domain.redaction import mask_sensitive
+from tocsin.domain.references import Reference
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import require_name, require_object
@@ -49,14 +50,6 @@ class DocumentContent:
     data: Mapping[str, Json]
     enabled: bool = True
     sealed: str | None = None
-
-
-class Reference(NamedTuple):
-    """A field of a resource that names another resource."""
-
-    field: str
-    kind: str
-    name: str
 
 
 class DocumentService(AuditedService, ABC):
@@ -171,6 +164,11 @@ class DocumentService(AuditedService, ABC):
         )
         if not found:
             raise NotFound(f"there is no {self.kind} {name[:100]!r}")
+
+    async def _list_some_users(self, name: str) -> str:
+        """Name a few of a document's users; the text is empty if there are none."""
+        users = await self._store.find_users(self._scope.namespace, self.kind, name, limit=5)
+        return ", ".join(user.name for user in users)
 
     def definition(self, document: Document) -> dict[str, Any]:
         """Return a document as a file defines it, without what the caller may not read."""

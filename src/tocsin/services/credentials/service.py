@@ -15,7 +15,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
 from tocsin.domain.placeholder import SECRET
 from tocsin.domain.redaction import MASK, masked_url
-from tocsin.services.common.documents import DocumentContent, DocumentService, Reference
+from tocsin.domain.references import Reference
+from tocsin.services.common.documents import DocumentContent, DocumentService
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.credentials.validation import READ_ONLY, read_credential
 from tocsin.services.jobs.targets.base import HostCheck
@@ -122,9 +123,9 @@ class CredentialService(DocumentService):
                 f"an SQS input uses the credential {name}; first remove it from TOCSIN_SQS_INPUTS",
                 code="credential_in_use",
             )
-        if users := await self._store.jobs_using_credential(self._scope.namespace, name, limit=5):
+        if users := await self._list_some_users(name):
             raise Conflict(
-                f"jobs use the credential {name}, such as {', '.join(users)}; change them first",
+                f"jobs use the credential {name}, such as {users}; change them first",
                 code="credential_in_use",
             )
         await super().delete(name)

@@ -104,9 +104,9 @@ class PoolService(DocumentService):
     async def delete(self, name: str) -> None:
         """Delete a pool; raises ``Conflict`` while a job that can still run uses it."""
         await self.get(name)
-        if users := await self._store.jobs_using_pool(self._scope.namespace, name, limit=5):
+        if users := await self._list_some_users(name):
             raise Conflict(
-                f"jobs use the pool {name}, such as {', '.join(users)}; change them first",
+                f"jobs use the pool {name}, such as {users}; change them first",
                 code="pool_in_use",
             )
         await super().delete(name)

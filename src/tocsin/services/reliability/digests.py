@@ -7,13 +7,13 @@ from pydantic import Field, with_config
 from typing_extensions import override
 
 from tocsin.domain.job import Json
+from tocsin.domain.references import Reference
 from tocsin.services.alerts.report_channels import require_report_channel
 from tocsin.services.common.documents import (
     READ_ONLY,
     DocumentContent,
     DocumentService,
     NameField,
-    Reference,
 )
 from tocsin.services.common.schemas import Tag
 from tocsin.services.common.validation import STRICT, validate_input

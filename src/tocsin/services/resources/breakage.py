@@ -26,15 +26,15 @@ async def find_breaking_steps(
         if kinds.isdisjoint(handler.refers_to):
             continue
         async for resource in _remaining(handler, steps):
-            for field, *key in handler.references(resource.stored):
-                if (step := risky.get((key[0], key[1]))) is None:
+            for reference in handler.references(resource.stored):
+                if (step := risky.get((reference.kind, reference.name))) is None:
                     continue
-                user = f"{kind} {resource.name} ({field})"
-                if step.definition is None:
+                user = f"{kind} {resource.name} ({reference.field})"
+                if step.after is None:
                     users[step].append(user)
-                elif (problem := await _find_problem(drafted[kind], resource)) and not (
-                    await _find_problem(handler, resource)
-                ):
+                    continue
+                problem = stored[step.kind].find_conflict(step.after.stored, reference)
+                if problem := problem or await _find_new_problem(handler, drafted[kind], resource):
                     users[step].append(user if users[step] else f"{user}: {problem}")
     return {step: _error(step, names) for step, names in users.items()}
 
@@ -73,6 +73,13 @@ async def _remaining(
     async for step in cooperatively(own):
         if step.is_change and step.after:
             yield step.after
+
+
+async def _find_new_problem(
+    stored: Handler[Any], drafted: Handler[Any], resource: Resource[Any]
+) -> str | None:
+    problem = await _find_problem(drafted, resource)
+    return problem if problem and not await _find_problem(stored, resource) else None
 
 
 async def _find_problem(handler: Handler[Any], resource: Resource[Any]) -> str | None:

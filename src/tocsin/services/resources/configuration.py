@@ -8,8 +8,11 @@ from typing_extensions import override
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import format_instant
+from tocsin.domain.references import Reference
 from tocsin.domain.resources import plural
-from tocsin.services.common.documents import DocumentService, Reference
+from tocsin.domain.schedule.open_days import decode_open_days
+from tocsin.services.calendars.service import CalendarService
+from tocsin.services.common.documents import DocumentService
 from tocsin.services.resources.steps import (
     Handler,
     Resource,
@@ -138,6 +141,27 @@ class PoolHandler(DocumentHandler):
         if step.paused and step.before and step.name not in self._paused:
             return "is not paused: `status` applies only on creation; see 'tocsin pools pause'"
         return None
+
+
+class CalendarHandler(DocumentHandler):
+    """Checks a new weekend against the schedules as they are after the plan."""
+
+    @cached_property
+    def _service(self) -> CalendarService:
+        return self._services.calendars.with_scope(self._scope).for_plan()
+
+    @override
+    def may_break_users(self, before: Document, after: Document) -> bool:
+        return not _weekend(after) <= _weekend(before)
+
+    @override
+    def find_conflict(self, after: Document, reference: Reference) -> str | None:
+        breaks = self._service.leaves_no_runs(_weekend(after), reference)
+        return "the weekend would leave it without runs" if breaks else None
+
+
+def _weekend(calendar: Document) -> frozenset[int]:
+    return decode_open_days(str(calendar.data["open_days"])).weekend
 
 
 def document_resource(document: Document) -> Resource[Document]:

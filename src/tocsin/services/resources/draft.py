@@ -4,7 +4,6 @@ A plan or dry run is the real write, made by the real services on a draft. So it
 validation, and sees what it has written before.
 """
 
-from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any
@@ -17,6 +16,7 @@ from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.references import job_references
 from tocsin.domain.resources import JOB, MONITOR, DocumentKind
 from tocsin.domain.secret_sources import SecretSource
 from tocsin.services.secrets.encryption import Cipher
@@ -30,7 +30,7 @@ from tocsin.store.port import (
     Store,
     StoredSecret,
 )
-from tocsin.store.port.documents import Document
+from tocsin.store.port.documents import Document, ResourceUser
 from tocsin.store.port.jobs import name_taken_problem
 from tocsin.store.port.monitors import (
     MonitorEditor,
@@ -57,8 +57,8 @@ class DraftStore:
         self._documents: dict[DocumentKind, dict[str, Document]] = {}
         self.secrets: dict[str, StoredSecret | None] = {}
         """The written secrets by name; ``None`` if deleted."""
-        self._jobs: dict[str, tuple[Job, Job]] = {}
-        """Each changed job by name, before and after."""
+        self._jobs: dict[str, Job] = {}
+        """Each changed job by its former name."""
         self._written_jobs: dict[str, Job] = {}
         """The new and changed jobs by name."""
         self._children: dict[tuple[str, str], list[Job]] = {}
@@ -195,7 +195,7 @@ class DraftStore:
             error := await self._grow(limits, 0, _size(job) - _size(before))
         ):
             raise error
-        self._jobs[before.name] = before, job
+        self._jobs[before.name] = job
         self._write_job(job)
         return ()
 
@@ -211,41 +211,20 @@ class DraftStore:
             self._usage = [held_jobs + jobs, held_bytes + size, own + jobs]
         return error
 
-    def _still_using(self, names: Iterable[str], uses: Callable[[Job], bool]) -> list[str]:
-        def remains(job: Job) -> bool:
-            return job.status is not JobStatus.DELETED and uses(job)
+    async def find_users(
+        self, namespace: str, kind: str, name: str | None = None, *, limit: int | None = None
+    ) -> Sequence[ResourceUser]:
+        """List the stored users of a resource, without the jobs that no longer use it."""
 
-        return [name for name in names if name not in self._jobs or remains(self._jobs[name][1])]
+        def remains(user: ResourceUser) -> bool:
+            if user.kind != JOB or (job := self._jobs.get(user.name)) is None:
+                return True
+            used = {found.name for found in job_references(job.spec) if found.kind == kind}
+            return job.status is not JobStatus.DELETED and user.reference.name in used
 
-    async def jobs_using_pool(self, namespace: str, name: str, *, limit: int) -> Sequence[str]:
-        """Name the stored jobs that still use a pool."""
-        users = await self._store.jobs_using_pool(namespace, name, limit=limit + len(self._jobs))
-        return self._still_using(users, lambda job: job.spec.pool == name)[:limit]
-
-    async def jobs_using_channel(self, namespace: str, name: str, *, limit: int) -> Sequence[str]:
-        """Name the stored jobs that still send their output to a channel."""
-        users = await self._store.jobs_using_channel(namespace, name, limit=limit + len(self._jobs))
-        return self._still_using(users, lambda job: name in job.spec.notify_output)[:limit]
-
-    async def jobs_using_credential(self, namespace: str, name: str, *, limit: int) -> list[str]:
-        """Name the stored jobs that still use a credential."""
-
-        def uses(job: Job) -> bool:
-            use = job.spec.target.credential_use()
-            return use is not None and use.name == name
-
-        most = limit + len(self._jobs)
-        users = await self._store.jobs_using_credential(namespace, name, limit=most)
-        return self._still_using(users, uses)[:limit]
-
-    async def count_secret_uses(self, namespace: str) -> dict[str, int]:
-        """Count the stored jobs that still use each secret."""
-        uses = Counter(await self._store.count_secret_uses(namespace))
-        for before, after in self._jobs.values():
-            uses.subtract({name for _, name in before.spec.target.secret_refs()})
-            if after.status is not JobStatus.DELETED:
-                uses.update({name for _, name in after.spec.target.secret_refs()})
-        return dict(+uses)
+        most = None if limit is None else limit + len(self._jobs)
+        stored = await self._store.find_users(namespace, kind, name, limit=most)
+        return list(filter(remains, stored))[:limit]
 
     # --- monitors
 

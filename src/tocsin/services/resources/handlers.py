@@ -7,6 +7,7 @@ from tocsin.domain.resources import JOB, KINDS, MONITOR, SECRET, DocumentKind
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import Services
 from tocsin.services.resources.configuration import (
+    CalendarHandler,
     ChannelHandler,
     DocumentHandler,
     PoolHandler,
@@ -19,6 +20,7 @@ Handlers: TypeAlias = Mapping[str, Handler[Any]]
 
 _SPECIAL: Mapping[str, type[Handler[Any]]] = {
     SECRET: SecretHandler,
+    DocumentKind.CALENDAR: CalendarHandler,
     DocumentKind.CHANNEL: ChannelHandler,
     DocumentKind.POOL: PoolHandler,
     MONITOR: MonitorHandler,

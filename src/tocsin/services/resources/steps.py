@@ -16,8 +16,8 @@ from tocsin.domain.errors import (
     NotFound,
     TocsinError,
 )
+from tocsin.domain.references import Reference
 from tocsin.domain.resources import KINDS
-from tocsin.services.common.documents import Reference
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.container import Services
@@ -177,6 +177,10 @@ class Handler(ABC, Generic[T]):
     def may_break_users(self, before: T, after: T) -> bool:  # noqa: ARG002
         """Whether an update can break the resources that refer to this one."""
         return False
+
+    def find_conflict(self, after: T, reference: Reference) -> str | None:  # noqa: ARG002
+        """Return why an updated resource no longer suits a reference to it."""
+        return None
 
     async def check_references(self, stored: T) -> None:
         """Raise ``InvalidInput`` if a resource cannot use what it refers to."""

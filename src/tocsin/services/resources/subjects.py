@@ -15,9 +15,9 @@ from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.redaction import MASK
+from tocsin.domain.references import NEEDED_TO_RUN, Reference, calendar_references, job_references
 from tocsin.domain.resources import MONITOR, SECRET, DocumentKind
 from tocsin.domain.schedule import Schedule
-from tocsin.services.common.documents import Reference
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parent_job_names, parents_first
@@ -195,18 +195,8 @@ class JobHandler(Handler[Job]):
 
     @override
     def references(self, stored: Job) -> Iterable[Reference]:
-        spec = stored.spec
-        for field, name in spec.target.secret_refs():
-            yield Reference(field, SECRET, name)
-        yield from _calendar_references(spec.schedule)
-        if stored.status in _ENDED:
-            return
-        if use := spec.target.credential_use():
-            yield Reference("target.credential", DocumentKind.CREDENTIAL, use.name)
-        if spec.pool is not None:
-            yield Reference("pool", DocumentKind.POOL, spec.pool)
-        for name in spec.notify_output:
-            yield Reference("notify_output", DocumentKind.CHANNEL, name)
+        unused = NEEDED_TO_RUN if stored.status in _ENDED else ()
+        return (found for found in job_references(stored.spec) if found.kind not in unused)
 
     @override
     async def check_references(self, stored: Job) -> None:
@@ -305,7 +295,7 @@ class MonitorHandler(Handler[MonitorWithState]):
     @override
     def references(self, stored: MonitorWithState) -> Iterable[Reference]:
         spec = stored.monitor.spec
-        yield from _calendar_references(spec.schedule)
+        yield from calendar_references(spec.schedule)
         for name in spec.channels or ():
             yield Reference("channels", DocumentKind.CHANNEL, name)
         if spec.parent is not None:
@@ -321,11 +311,6 @@ def _given_ping_id(step: Step[MonitorWithState]) -> str | None:
     with suppress(ValueError):  # Saving the monitor reports it.
         return str(UUID(str((step.definition or {}).get("ping_id"))))
     return None
-
-
-def _calendar_references(schedule: Schedule | None) -> Iterable[Reference]:
-    if schedule is not None and schedule.calendar is not None:
-        yield Reference("schedule.calendar", DocumentKind.CALENDAR, schedule.calendar)
 
 
 def _has_passed(schedule: Schedule | None, now: int) -> str | None:

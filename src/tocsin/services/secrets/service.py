@@ -3,6 +3,7 @@
 import base64
 import binascii
 import os
+from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -12,6 +13,7 @@ from tocsin.domain.credentials import Credential
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.placeholder import is_secret_name
+from tocsin.domain.resources import SECRET
 from tocsin.domain.secret_sources import SecretSource
 from tocsin.domain.secrets import SIGNING, SIGNING_PREFIX, SecretUnavailable
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
@@ -89,7 +91,7 @@ class SecretService(AuditedService):
 
     async def list(self, namespace: str) -> Sequence[SecretView]:
         """List the metadata of a namespace's secrets, ordered by name."""
-        uses = await self._store.count_secret_uses(namespace)
+        uses = await self._count_uses(namespace)
         return [
             self._build_view(stored, uses.get(stored.name, 0))
             for stored in await self._store.list_secrets()
@@ -136,7 +138,7 @@ class SecretService(AuditedService):
         before, after = await self._change_with_retry(namespace, name, change, "secret.set")
         with suppress(SecretUnavailable):  # The view reports it.
             await self._vault.ensure_loaded(namespace, [name])
-        uses = await self._store.count_secret_uses(namespace)
+        uses = await self._count_uses(namespace)
         return self._build_view(after, uses.get(name, 0)), before is None
 
     async def _check_source(self, namespace: str, text: str) -> str:
@@ -158,7 +160,7 @@ class SecretService(AuditedService):
         if not is_secret_name(name) or await self._find(namespace, name) is None:
             raise _secret_not_found(name)
         if not force:
-            uses = (await self._store.count_secret_uses(namespace)).get(name, 0)
+            uses = (await self._count_uses(namespace)).get(name, 0)
             if uses:
                 jobs = "1 job uses" if uses == 1 else f"{uses:,} jobs use"
                 raise Conflict(
@@ -175,6 +177,10 @@ class SecretService(AuditedService):
         if not await self._store.delete_secret(namespace, name, audit=audit):
             raise _secret_not_found(name)
         await self._vault.refresh()
+
+    async def _count_uses(self, namespace: str) -> Counter[str]:
+        users = await self._store.find_users(namespace, SECRET)
+        return Counter(user.reference.name for user in users)
 
     async def _find_document_using(self, namespace: str, name: str) -> Document | None:
         for one in await self._store.list_documents(namespace, DocumentKind.CREDENTIAL):

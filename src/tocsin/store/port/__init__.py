@@ -17,7 +17,6 @@ from tocsin.domain.lifecycle import JobView, NewJob
 from tocsin.store.port.access import AccessStore, AuditQuery, AuditStore, KeyCount, KeyReader
 from tocsin.store.port.alerts import AlertStore, DeliveryStore, JobAlertStore
 from tocsin.store.port.backfills import BackfillStore
-from tocsin.store.port.calendars import CalendarStore
 from tocsin.store.port.claims import (
     CancelCheck,
     Claim,
@@ -74,7 +73,6 @@ __all__ = [
     "BackfillStore",
     "BucketCount",
     "BucketSample",
-    "CalendarStore",
     "CancelCheck",
     "CancellationStore",
     "ChildReader",
@@ -146,7 +144,6 @@ class Store(
     ComponentStore,
     OutboxStore,
     DocumentStore,
-    CalendarStore,
     PoolStore,
     RunnerStore,
     SecretStore,

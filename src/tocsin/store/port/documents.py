@@ -1,12 +1,20 @@
-"""The store contract for small configuration documents."""
+"""The store contract for small configuration documents.
+
+Each schedule that names a calendar holds a copy of its days, and the store keeps the copies equal:
+
+- ``put_document`` applies ``domain.calendars.edits`` to the calendar's users, in its transaction.
+- ``delete_document`` raises ``Conflict`` for a calendar that has users.
+- Saving a job, monitor or silence with an outdated copy raises ``Conflict``.
+"""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Json
+from tocsin.domain.references import Reference
 from tocsin.domain.resources import DocumentKind as DocumentKind  # noqa: PLC0414  # re-exported
 
 
@@ -24,6 +32,18 @@ class Document:
     data: Mapping[str, Json]
     sealed: str | None = None
     """The document's credentials, encrypted."""
+
+
+class ResourceUser(NamedTuple):
+    """A job, monitor or silence, with its reference to a resource."""
+
+    kind: str
+    name: str
+    reference: Reference
+
+    def __str__(self) -> str:
+        """Return the kind and name, as in ``job payroll``."""
+        return f"{self.kind} {self.name}"
 
 
 class DocumentStore(Protocol):
@@ -51,3 +71,13 @@ class DocumentStore(Protocol):
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
         """Delete a document; return whether it existed."""
+
+    async def find_users(
+        self, namespace: str, kind: str, name: str | None = None, *, limit: int | None = None
+    ) -> Sequence[ResourceUser]:
+        """List the jobs that use a document or secret, then a calendar's monitors and silences.
+
+        Each kind is ordered by name. Without ``name``, a user is listed once for each resource of
+        that kind. Deleted and unreadable jobs use nothing. For a kind in ``NEEDED_TO_RUN``, a job
+        must be active or paused, or have an unfinished run.
+        """

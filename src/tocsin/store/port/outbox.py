@@ -93,6 +93,3 @@ class OutboxStore(Protocol):
         and ``permanent`` notifies fallback channels at once. If the message's lease was lost, only
         the delivery history is written.
         """
-
-    async def jobs_using_channel(self, namespace: str, name: str, *, limit: int) -> Sequence[str]:
-        """Return the names of the jobs that can still run and send their output to a channel."""

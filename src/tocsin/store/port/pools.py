@@ -98,6 +98,3 @@ class PoolStore(Protocol):
 
     async def pool_wait(self, execution_id: str, *, now: Millis) -> PoolWait | None:
         """Return why an execution is waiting for its pool, or ``None`` if it is not."""
-
-    async def jobs_using_pool(self, namespace: str, name: str, *, limit: int) -> Sequence[str]:
-        """Return the names of a pool's jobs that are active or paused, or have unfinished runs."""

@@ -61,12 +61,3 @@ class SecretStore(Protocol):
         self, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
         """Delete a secret; return whether it existed."""
-
-    async def jobs_using_credential(self, namespace: str, name: str, *, limit: int) -> list[str]:
-        """Return up to ``limit`` names of active and paused jobs that use a credential, sorted."""
-
-    async def count_secret_uses(self, namespace: str) -> dict[str, int]:
-        """Count the non-deleted jobs that reference each secret in ``Target.secret_refs``.
-
-        Omits unused secrets and unreadable jobs. The cost grows only with jobs that use secrets.
-        """

@@ -1,11 +1,10 @@
-"""Finding the users of a calendar, and passing its edits on to them."""
+"""Passing the edits of a calendar on to its users."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
 from sqlalchemy import Connection, Select, bindparam, delete, select, text, update
-from typing_extensions import override
 
 from tocsin.domain.calendars.edits import edit_job, edit_monitor, edit_schedule, find_postponed_run
 from tocsin.domain.codec import spec_text
@@ -16,26 +15,27 @@ from tocsin.domain.job import Job
 from tocsin.domain.monitors.codec import monitor_spec_text
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
-from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.domain.schedule.open_days import OpenDays, decode_open_days
-from tocsin.store.port.calendars import CalendarStore, CalendarUsers
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql import counters
-from tocsin.store.sql.base import StoreBase, read_transaction
 from tocsin.store.sql.dependency_work import dependency_work, lock_dependencies
 from tocsin.store.sql.ids import sorted_chunks
-from tocsin.store.sql.live import READ_JOB
 from tocsin.store.sql.monitoring_rows import try_decode_monitor
 from tocsin.store.sql.monitoring_tables import documents, monitors, watches
-from tocsin.store.sql.monitors import FIND_MONITORS, save_monitor_updates
+from tocsin.store.sql.monitors import save_monitor_updates
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.parents import mark_postponed
-from tocsin.store.sql.policies import load_documents
+from tocsin.store.sql.resource_users import (
+    load_calendar_silences,
+    load_users,
+    select_job_candidates,
+    select_monitor_candidates,
+)
 from tocsin.store.sql.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.signals import request_subject_review
 from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.tables import LIVE, NOT_DELETED, executions, jobs, timers
+from tocsin.store.sql.tables import LIVE, executions, jobs, timers
 from tocsin.store.sql.waiting import revise_waiting_executions
 
 MAX_NAMED = 5
@@ -44,18 +44,9 @@ _UPDATE_JOB = update(jobs).where(jobs.c.id == bindparam("key"))
 _UPDATE_MONITOR = update(monitors).where(monitors.c.id == bindparam("key"))
 
 
-class SqlCalendars(StoreBase, CalendarStore):
-    """The SQL implementation of ``CalendarStore``."""
-
-    @override
-    @read_transaction
-    def find_calendar_users(self, conn: Connection, namespace: str, name: str) -> CalendarUsers:
-        return _load_users(conn, namespace, name)
-
-
 def require_unused_calendar(conn: Connection, namespace: str, name: str) -> None:
     """Raise ``Conflict`` if a schedule uses a calendar."""
-    if users := [user for user, _ in _load_users(conn, namespace, name).schedules()]:
+    if users := [str(user) for user in load_users(conn, namespace, DocumentKind.CALENDAR, name)]:
         more = f" and {len(users) - MAX_NAMED:,} more" if len(users) > MAX_NAMED else ""
         raise Conflict(
             f"the calendar {name} is used by {', '.join(users[:MAX_NAMED])}{more}; "
@@ -70,7 +61,7 @@ def update_calendar_users(conn: Connection, statements: Statements, calendar: Do
     days = decode_open_days(str(calendar.data["open_days"]))
     silences = {"kind": DocumentKind.SILENCE.value, "namespace": namespace}
     conn.execute(select(documents.c.name).filter_by(**silences).with_for_update())
-    for document, schedule in _load_silences(conn, namespace, name):
+    for document, schedule in load_calendar_silences(conn, namespace, name):
         recurring = edit_schedule(schedule, days, now + 1).schedule.to_stored_json()
         data = dump_json({**document.data, "recurring": recurring})
         conn.execute(update(documents).filter_by(**silences, name=document.name).values(data=data))
@@ -88,12 +79,12 @@ def _update_jobs(
     conn: Connection, statements: Statements, calendar: Document, days: OpenDays
 ) -> list[str]:
     namespace, name, now = calendar.namespace, calendar.name, calendar.updated_at
-    candidates = _select_jobs(namespace, name).with_only_columns(jobs.c.id)
+    candidates = select_job_candidates(conn, namespace, calendar.kind, name)
     before: list[counters.CountedJob] = []
     after: list[counters.CountedJob] = []
     edited: list[str] = []
     ended: list[Execution] = []
-    for ids in sorted_chunks(conn.scalars(candidates).all()):
+    for ids in sorted_chunks(conn.scalars(candidates.with_only_columns(jobs.c.id)).all()):
         # Lock the timers before the jobs, in the same order as claims.
         lock_timers = select(timers.c.job_id, timers.c.fire_at).where(timers.c.job_id.in_(ids))
         conn.execute(lock_timers.order_by(timers.c.job_id).with_for_update())
@@ -104,7 +95,7 @@ def _update_jobs(
         live = select(executions.c.job_id).where(executions.c.job_id.in_(ids), text(LIVE))
         unfinished = set(conn.scalars(live.distinct()))
         rows, new_timers = [], []
-        for old in _load_jobs(conn, _select_jobs(namespace, name).where(jobs.c.id.in_(ids)), name):
+        for old in _load_jobs(conn, candidates.where(jobs.c.id.in_(ids)), name):
             job, timer = edit_job(old, fires.get(old.id), days, now)
             edited.append(job.id)
             if job.id in unfinished:
@@ -139,11 +130,11 @@ def _changed_columns(job: Job) -> dict[str, Any]:
 def _update_monitors(
     conn: Connection, namespace: str, name: str, days: OpenDays, now: Millis
 ) -> list[tuple[Monitor, MonitorState, MonitorUpdate]]:
-    query = _select_monitors(namespace, name).order_by(monitors.c.id)
+    query = select_monitor_candidates(namespace, name).order_by(monitors.c.id)
     # Read again after the lock: a concurrent edit changes the row that is not locked.
     conn.execute(query.with_for_update(of=watches))
     steps = []
-    for one, _ in _load_monitors(conn, query, name):
+    for one in _load_monitors(conn, query, name):
         monitor, step = edit_monitor(one.monitor, one.state, days, now)
         steps.append((monitor, one.state, step))
         if one.state.alerting:
@@ -155,25 +146,6 @@ def _update_monitors(
     return steps
 
 
-def _load_users(conn: Connection, namespace: str, name: str) -> CalendarUsers:
-    by_name = _select_monitors(namespace, name).order_by(monitors.c.name)
-    return CalendarUsers(
-        jobs=_load_jobs(conn, _select_jobs(namespace, name).order_by(jobs.c.name), name),
-        monitors={one.monitor.name: when for one, when in _load_monitors(conn, by_name, name)},
-        silences={one.name: when for one, when in _load_silences(conn, namespace, name)},
-    )
-
-
-def _select_jobs(namespace: str, name: str) -> Select[Any]:
-    mentions = jobs.c.spec.contains(f'"calendar":"{name}"', autoescape=True)
-    return select(*READ_JOB).where(jobs.c.namespace == namespace, text(NOT_DELETED), mentions)
-
-
-def _select_monitors(namespace: str, name: str) -> Select[Any]:
-    mentions = monitors.c.spec.contains(f'"calendar":"{name}"', autoescape=True)
-    return FIND_MONITORS.where(monitors.c.namespace == namespace, mentions)
-
-
 def _load_jobs(conn: Connection, query: Select[Any], name: str) -> Sequence[Job]:
     found = []
     for row in conn.execute(query):
@@ -182,20 +154,9 @@ def _load_jobs(conn: Connection, query: Select[Any], name: str) -> Sequence[Job]
     return [job for job in found if job.spec.schedule.calendar == name]
 
 
-def _load_monitors(
-    conn: Connection, query: Select[Any], name: str
-) -> Iterator[tuple[MonitorWithState, Schedule]]:
+def _load_monitors(conn: Connection, query: Select[Any], name: str) -> Iterator[MonitorWithState]:
     for one in map(try_decode_monitor, conn.execute(query).all()):
         if isinstance(one, MonitorWithState):
             schedule = one.monitor.spec.schedule
             if schedule is not None and schedule.calendar == name:
-                yield one, schedule
-
-
-def _load_silences(
-    conn: Connection, namespace: str, name: str
-) -> Iterator[tuple[Document, Schedule]]:
-    for document in load_documents(conn, namespace, DocumentKind.SILENCE):
-        recurring = document.data.get("recurring")
-        if isinstance(recurring, dict) and recurring.get("calendar") == name:
-            yield document, schedule_from_json(recurring)
+                yield one

@@ -22,6 +22,9 @@ from tocsin.store.sql.outbox_rows import retry_failed_messages
 from tocsin.store.sql.policies import load_documents
 from tocsin.store.sql.pool_tables import pool_buckets, pool_states
 from tocsin.store.sql.reliability.digests import discard_digest_message
+from tocsin.store.sql.resource_users import (
+    load_users,
+)
 from tocsin.store.sql.rows import dump_json, sanitize_text
 from tocsin.store.sql.signals import lock_incidents
 from tocsin.store.sql.upsert import put_if_version
@@ -31,6 +34,7 @@ class SqlDocuments(StoreBase, DocumentStore):
     """The SQL implementation of ``DocumentStore``."""
 
     list_documents = read_method(load_documents)
+    find_users = read_method(load_users)
 
     @override
     @write_transaction

@@ -40,7 +40,6 @@ from tocsin.store.sql.incidents import (
     query_incidents,
     save_incidents,
 )
-from tocsin.store.sql.job_references import find_referring_jobs
 from tocsin.store.sql.monitoring_tables import (
     HAS_PENDING,
     HAS_WORK,
@@ -194,15 +193,6 @@ class SqlOutbox(StoreBase, OutboxStore):
             due_at = now + retry_delay(part.entry.tries, permanent=permanent)
             updated.append(replace(entry, error=error, permanent_error=permanent, due_at=due_at))
         save_incidents(conn, states, load_policies(conn), now, updated=updated)
-
-    @override
-    @read_transaction
-    def jobs_using_channel(
-        self, conn: Connection, namespace: str, name: str, *, limit: int
-    ) -> Sequence[str]:
-        return find_referring_jobs(
-            conn, namespace, '"notify_output":', lambda job: name in job.notify_output, limit
-        )
 
 
 class _ChannelQueue:

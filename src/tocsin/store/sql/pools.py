@@ -14,7 +14,6 @@ from tocsin.store.port.pools import SHOWN_HOLDERS, PoolEntry, PoolStore, PoolUsa
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.ids import is_id
-from tocsin.store.sql.job_references import find_referring_jobs
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.pool_backlog import purge_waiters
 from tocsin.store.sql.pool_entries import (
@@ -117,11 +116,3 @@ class SqlPools(StoreBase, PoolStore):
             position=1 + conn.execute(ahead, {"space": key[0], "name": key[1]}).scalar_one(),
             holders=list_entries(conn, key, SHOWN_HOLDERS, waiting=False),
         )
-
-    @override
-    @read_transaction
-    def jobs_using_pool(
-        self, conn: Connection, namespace: str, name: str, *, limit: int
-    ) -> Sequence[str]:
-        fragment = f'"pool":"{name}"'
-        return find_referring_jobs(conn, namespace, fragment, lambda job: job.pool == name, limit)

@@ -11,7 +11,6 @@ from tocsin.store.sql.alert_transactions import AlertingDatabase
 from tocsin.store.sql.alerts import SqlAlerts
 from tocsin.store.sql.backfills import SqlBackfills
 from tocsin.store.sql.base import Database
-from tocsin.store.sql.calendars import SqlCalendars
 from tocsin.store.sql.claims import SqlClaims
 from tocsin.store.sql.components import SqlComponents
 from tocsin.store.sql.deferred import SqlDeferred
@@ -54,7 +53,6 @@ class SqlStore(
     SqlComponents,
     SqlOutbox,
     SqlDocuments,
-    SqlCalendars,
     SqlPools,
     SqlSecrets,
     SqlSearch,
