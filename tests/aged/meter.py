@@ -26,7 +26,7 @@ class Meter:
 
     def __init__(self, store):
         self._cost = None
-        database = store._db._db
+        database = store._db
         for name in ("read", "write"):
             setattr(database, name, self._counting(getattr(database, name)))
 

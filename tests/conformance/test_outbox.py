@@ -124,7 +124,9 @@ async def test_a_transaction_that_fails_at_its_end_leaves_nothing(
 
 
 @pytest.mark.parametrize(
-    "fault", [lambda *_: 1 / 0, lambda conn, *_: conn.exec_driver_sql("BAD")], ids=["python", "sql"]
+    "fault",
+    [lambda *_: 1 / 0, lambda tx, *_: tx.conn.exec_driver_sql("BAD")],
+    ids=["python", "sql"],
 )
 async def test_a_fault_in_the_alerts_loses_no_result_and_no_alert(
     desk: AlertDesk, monkeypatch: pytest.MonkeyPatch, fault: Any

@@ -181,7 +181,7 @@ class AlertDesk:
             cause=cause,
         )
         assert isinstance(self.store, StoreBase)
-        await self.store._db.write(lambda conn: add_signals(conn, [signal]))
+        await self.store._write(lambda tx: add_signals(tx, [signal]))
         await self.wait(1_000)
 
     async def pause(self, name: str) -> None:

@@ -37,6 +37,7 @@ from tocsin.store.sql.base import StoreBase, read_method, read_transaction, writ
 from tocsin.store.sql.ids import is_id
 from tocsin.store.sql.monitoring_tables import documents, monitors
 from tocsin.store.sql.tables import ROTATED, api_keys, sessions
+from tocsin.store.sql.transaction import Transaction
 
 # A union of two index lookups; OR would scan the whole table.
 _BY_HASH = union(
@@ -73,10 +74,10 @@ class SqlAccess(StoreBase, AccessStore):
 
     @override
     @write_transaction
-    def add_key(self, conn: Connection, key: ApiKey, *, audit: Sequence[AuditEntry] = ()) -> bool:
-        if not _insert_key(conn, key):
+    def add_key(self, tx: Transaction, key: ApiKey, *, audit: Sequence[AuditEntry] = ()) -> bool:
+        if not _insert_key(tx.conn, key):
             return False
-        write_audit(conn, self._statements, audit)
+        write_audit(tx.conn, self._statements, audit)
         return True
 
     @override
@@ -110,7 +111,7 @@ class SqlAccess(StoreBase, AccessStore):
 
     @override
     @write_transaction
-    def delete_invalid_keys(self, conn: Connection, now: Millis, *, keep: int) -> int:
+    def delete_invalid_keys(self, tx: Transaction, now: Millis, *, keep: int) -> int:
         newest = (
             select(api_keys.c.id)
             .where(_is_revoked_or_expired(now))
@@ -118,27 +119,27 @@ class SqlAccess(StoreBase, AccessStore):
             .limit(keep)
         )
         expired = delete(api_keys).where(_is_revoked_or_expired(now), api_keys.c.id.not_in(newest))
-        return conn.execute(expired).rowcount
+        return tx.conn.execute(expired).rowcount
 
     @override
     @write_transaction
     def replace_key(
         self,
-        conn: Connection,
+        tx: Transaction,
         key: ApiKey,
         *,
         if_hash: str,
         if_other_admin: bool = False,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
-        if if_other_admin and not set(conn.scalars(_LASTING)) - {key.id}:
+        if if_other_admin and not set(tx.conn.scalars(_LASTING)) - {key.id}:
             return False
         row = key_row(key)
         del row["last_used_at"]
         unchanged = update(api_keys).filter_by(id=key.id, hash=if_hash, revoked_at=None)
-        if not conn.execute(unchanged.values(row)).rowcount:
+        if not tx.conn.execute(unchanged.values(row)).rowcount:
             return False
-        write_audit(conn, self._statements, audit)
+        write_audit(tx.conn, self._statements, audit)
         return True
 
     @override
@@ -152,11 +153,11 @@ class SqlAccess(StoreBase, AccessStore):
     @override
     @write_transaction
     def add_session(
-        self, conn: Connection, session: Session, *, audit: Sequence[AuditEntry] = ()
+        self, tx: Transaction, session: Session, *, audit: Sequence[AuditEntry] = ()
     ) -> None:
-        conn.execute(delete(sessions).where(sessions.c.expires_at <= session.created_at))
-        conn.execute(insert(sessions), asdict(session))
-        write_audit(conn, self._statements, audit)
+        tx.conn.execute(delete(sessions).where(sessions.c.expires_at <= session.created_at))
+        tx.conn.execute(insert(sessions), asdict(session))
+        write_audit(tx.conn, self._statements, audit)
 
     @override
     @read_transaction
@@ -176,12 +177,12 @@ class SqlAccess(StoreBase, AccessStore):
     @override
     @write_transaction
     def delete_session(
-        self, conn: Connection, hashed: str, *, audit: Sequence[AuditEntry] = ()
+        self, tx: Transaction, hashed: str, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
-        done = conn.execute(delete(sessions).where(sessions.c.hash == hashed))
+        done = tx.conn.execute(delete(sessions).where(sessions.c.hash == hashed))
         if not done.rowcount:
             return False
-        write_audit(conn, self._statements, audit)
+        write_audit(tx.conn, self._statements, audit)
         return True
 
     @override
@@ -194,8 +195,8 @@ class SqlAccess(StoreBase, AccessStore):
 
     @override
     @write_transaction
-    def add_audit(self, conn: Connection, audit: Sequence[AuditEntry]) -> None:
-        write_audit(conn, self._statements, audit)
+    def add_audit(self, tx: Transaction, audit: Sequence[AuditEntry]) -> None:
+        write_audit(tx.conn, self._statements, audit)
 
     list_audit = read_method(find_entries)
     list_actions = read_method(find_actions)
@@ -204,11 +205,11 @@ class SqlAccess(StoreBase, AccessStore):
     @override
     @write_transaction
     def delete_audit(
-        self, conn: Connection, *, before: Millis, limit: int, entry: AuditEntry
+        self, tx: Transaction, *, before: Millis, limit: int, entry: AuditEntry
     ) -> int:
-        count = delete_oldest_entries(conn, before, limit)
+        count = delete_oldest_entries(tx.conn, before, limit)
         if count:
-            write_audit(conn, self._statements, [entry.with_count(count)])
+            write_audit(tx.conn, self._statements, [entry.with_count(count)])
         return count
 
 

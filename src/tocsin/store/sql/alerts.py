@@ -79,6 +79,7 @@ from tocsin.store.sql.signals import (
     subjects_with_deferred_signals,
 )
 from tocsin.store.sql.tables import LIVE, executions, jobs
+from tocsin.store.sql.transaction import Transaction
 
 BATCH = 500
 """Maximum subjects whose stored signals one transaction processes."""
@@ -96,67 +97,50 @@ class SqlAlerts(StoreBase, AlertStore):
     @override
     @engine_transaction
     def process_alerts(
-        self, conn: Connection, *, now: Millis, paused: Sequence[str] = ()
+        self, tx: Transaction, *, now: Millis, paused: Sequence[str] = ()
     ) -> AlertProcessingResult:
-        lock_incidents(conn)
-        ids = subjects_with_deferred_signals(conn, BATCH)
-        done = bool(ids) and process_signals(conn, self._statements, self._cache, ids, now)
+        lock_incidents(tx.conn)
+        ids = subjects_with_deferred_signals(tx.conn, BATCH)
+        done = bool(ids) and process_signals(tx, ids, now)
         if len(ids) > 1 and not done:
             # Retry individually from a varying offset, so that failures block no other subject.
             start, faults = now % len(ids), 0
             for one in ids[start:] + ids[:start]:
-                faults += not process_signals(conn, self._statements, self._cache, [one], now)
+                faults += not process_signals(tx, [one], now)
                 if faults == MAX_FAILED_SUBJECTS:
                     break
-        more = review_due_incidents(conn, self._statements, self._cache, now)
-        return AlertProcessingResult(more=done or more, pauses=next_pause_requests(conn, paused))
+        more = review_due_incidents(tx, now)
+        return AlertProcessingResult(more=done or more, pauses=next_pause_requests(tx.conn, paused))
 
     @override
     async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
-        check, check_stalled = (
-            partial(one, statements=self._statements, cache=self._cache)
-            for one in (sweep.check_deadlines, sweep.check_stalled_jobs)
-        )
         requested = await self._db.read(lambda conn: get_metadata(conn, FULL_SWEEP_AT))
         if int(requested or FOREVER) <= now:
             await self._db.write(lambda conn: swap_metadata(conn, FULL_SWEEP_AT, str(FOREVER)))
             full = True
-        await self._find_and_handle_in_batches(
-            sweep.find_legacy_incidents, sweep.upgrade_legacy_incidents, now
-        )
+        run = partial(self._sweep, now)
+        await run(sweep.find_legacy_incidents, sweep.upgrade_legacy_incidents)
         if full:
-            await self._find_and_handle_in_batches(
-                sweep.find_down_monitors, sweep.report_down_monitors, now
-            )
-            await self._find_and_handle_in_batches(
-                sweep.find_failing_jobs, sweep.report_failing_jobs, now
-            )
-            await self._find_and_handle_in_batches(
-                sweep.find_overdue_jobs, sweep.recheck_deadlines, now
-            )
-            await self._find_and_handle_in_batches(
-                sweep.find_overdue_heartbeats, sweep.report_overdue_heartbeats, now
-            )
-        await self._find_and_handle_in_batches(sweep.find_stalled_jobs, check_stalled, now)
-        await self._find_and_handle_in_batches(sweep.find_due_deadlines, check, now)
-        await self._find_and_handle_in_batches(
-            held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs, now
-        )
-        await self._find_and_handle_in_batches(
-            pool_entries.find_ended_entries, pool_entries.delete_ended_entries, now
-        )
+            await run(sweep.find_down_monitors, sweep.report_down_monitors)
+            await run(sweep.find_failing_jobs, sweep.report_failing_jobs)
+            await run(sweep.find_overdue_jobs, sweep.recheck_deadlines)
+            await run(sweep.find_overdue_heartbeats, sweep.report_overdue_heartbeats)
+        await run(sweep.find_stalled_jobs, sweep.check_stalled_jobs)
+        await run(sweep.find_due_deadlines, sweep.check_deadlines)
+        await run(held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs)
+        await run(pool_entries.find_ended_entries, pool_entries.delete_ended_entries)
 
-    async def _find_and_handle_in_batches(
+    async def _sweep(
         self,
-        find: Callable[[Connection, Millis], Sequence[str]],
-        handle: Callable[[Connection, Sequence[str], Millis], None],
         now: Millis,
+        find: Callable[[Connection, Millis], Sequence[str]],
+        handle: Callable[[Transaction, Sequence[str], Millis], None],
     ) -> None:
-        def handle_batch(ids: Sequence[str], conn: Connection) -> None:
-            handle(conn, ids, now)
+        def handle_batch(ids: Sequence[str], tx: Transaction) -> None:
+            handle(tx, ids, now)
 
         for ids in sorted_chunks(await self._db.read(lambda conn: find(conn, now)), SWEEP_BATCH):
-            await self._db.write(partial(handle_batch, ids))
+            await self._write(partial(handle_batch, ids))
 
     @override
     @read_transaction
@@ -168,18 +152,18 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     @write_transaction
-    def record_overruns(self, conn: Connection, found: Mapping[str, Signal]) -> None:
+    def record_overruns(self, tx: Transaction, found: Mapping[str, Signal]) -> None:
         # Locked, so that the result's transaction sees the signal and reports the recovery.
         live = select(executions.c.id).where(text(LIVE), text(NO_BACKFILL))
         for ids in sorted_chunks(found):
             locked = live.where(executions.c.id.in_(ids)).with_for_update(skip_locked=True)
-            add_signals(conn, [found[one] for one in conn.scalars(locked).all()])
+            add_signals(tx, [found[one] for one in tx.conn.scalars(locked).all()])
 
     @override
     async def set_job_aside(self, job_id: str, *, now: Millis) -> None:
         if await self._db.read(lambda conn: find_alerting_subjects(conn, [job_id])):
             signal = Signal(kind=SubjectKind.JOB, id=job_id, sign=SignalKind.SET_ASIDE, at=now)
-            await self._db.write(lambda conn: add_signals(conn, [signal]))
+            await self._write(lambda tx: add_signals(tx, [signal]))
 
     @override
     @read_transaction
@@ -242,20 +226,21 @@ class SqlAlerts(StoreBase, AlertStore):
     @write_transaction
     def change_incident(
         self,
-        conn: Connection,
+        tx: Transaction,
         incident_id: str,
         change: Callable[[IncidentState], IncidentState],
         *,
         audit: Sequence[AuditEntry] = (),
     ) -> IncidentView | None:
+        conn = tx.conn
         lock_incidents(conn)
         found = load_incidents(conn, [incident_id])
         if not found:
             return None
         if (after := change(found[0])) != found[0]:
-            save_incidents(conn, [after], load_policies(conn), after.updated_at)
+            save_incidents(tx, [after], load_policies(conn), after.updated_at)
             if not after.open:
-                request_full_sweep(conn, after.updated_at)
+                request_full_sweep(tx, after.updated_at)
             write_audit(conn, self._statements, audit)
         return load_incident_views(conn, load_incidents(conn, [incident_id]))[0]
 
@@ -278,11 +263,11 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     @write_transaction
-    def add_delivery(self, conn: Connection, delivery: Delivery) -> None:
-        store_delivery(conn, delivery)
+    def add_delivery(self, tx: Transaction, delivery: Delivery) -> None:
+        store_delivery(tx.conn, delivery)
         if delivery.notification_type is NotificationType.TEST and delivery.error is None:
-            lock_incidents(conn)
-            retry_failed_messages(conn, delivery.namespace, delivery.channel, delivery.at)
+            lock_incidents(tx.conn)
+            retry_failed_messages(tx, delivery.namespace, delivery.channel, delivery.at)
 
     @override
     @read_transaction
@@ -335,7 +320,8 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     @write_transaction
-    def purge_incidents(self, conn: Connection, *, before: Millis, limit: int = 1_000) -> int:
+    def purge_incidents(self, tx: Transaction, *, before: Millis, limit: int = 1_000) -> int:
+        conn = tx.conn
         old = list(
             conn.scalars(
                 select(incidents.c.id)

@@ -6,12 +6,11 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, bindparam, select, text
 
 from tocsin.domain.backfill.model import Backfill, apply_result
-from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.execution import Execution
 from tocsin.store.sql.backfill_tables import OPEN, backfills
 from tocsin.store.sql.ids import sorted_chunks
-from tocsin.store.sql.live import last_planned_fire
 from tocsin.store.sql.monitoring_rows import StructCodec
-from tocsin.store.sql.signals import AlertWork
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 BACKFILL = StructCodec(Backfill)
@@ -50,28 +49,15 @@ def write_backfills(conn: Connection, changed: Sequence[Backfill]) -> None:
     upsert_rows(conn, backfills, rows)
 
 
-def record_backfill_results(conn: Connection, reruns: Sequence[Execution]) -> None:
+def record_backfill_results(tx: Transaction, reruns: Sequence[Execution]) -> None:
     """Apply finished executions that have an ``original_fire_time`` to their jobs' backfills."""
     by_job = defaultdict(list)
     for run in reruns:
         by_job[run.job_id].append(run)
-    for before in lock_open_backfills(conn, list(by_job)):
+    for before in lock_open_backfills(tx.conn, list(by_job)):
         after = before
         for run in by_job[before.job_id]:
             after = apply_result(after, run)
         if after != before:
-            write_backfills(conn, [after])
-            conn.info[AlertWork].wake = True
-
-
-def concerns_job(conn: Connection, run: Execution) -> bool:
-    """Whether a result counts for its job's health and incident.
-
-    Of a backfill's results, only a success for the latest scheduled period does, like a retry.
-    """
-    if run.trigger is not TriggerKind.BACKFILL:
-        return True
-    if run.state is not State.SUCCEEDED:
-        return False
-    latest = last_planned_fire(conn, run.job_id, until=run.finished_at or run.due)
-    return latest is not None and run.logical_time >= latest
+            write_backfills(tx.conn, [after])
+            tx.alerts.wake = True

@@ -47,8 +47,8 @@ from tocsin.store.sql.parent_results import load_result_time
 from tocsin.store.sql.pool_entries import load_pools_in_use
 from tocsin.store.sql.requests import find_duplicate_request, store_request
 from tocsin.store.sql.rows import execution_from_row
-from tocsin.store.sql.signals import AlertWork
 from tocsin.store.sql.tables import LIVE, PAST_PARENTS, executions, jobs, timers
+from tocsin.store.sql.transaction import Transaction
 
 MAX_EXAMINED = 1_000
 """How many of a job's executions, and of the earliest timers and waits, one check reads."""
@@ -139,7 +139,7 @@ class SqlBackfills(StoreBase, BackfillStore):
     @write_transaction
     def add_backfill(
         self,
-        conn: Connection,
+        tx: Transaction,
         backfill: Backfill,
         *,
         read_at: Millis,
@@ -147,6 +147,7 @@ class SqlBackfills(StoreBase, BackfillStore):
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> Backfill:
+        conn = tx.conn
         job_ids = sorted(one.job_id for one in (backfill, *downstream))
         for job_id in job_ids:
             conn.execute(_LOCK_JOB, {"of": job_id})  # Orders concurrent backfills and retries.
@@ -162,7 +163,7 @@ class SqlBackfills(StoreBase, BackfillStore):
         write_backfills(conn, [backfill, *downstream])
         store_request(conn, None if taken else request)
         write_audit(conn, self._statements, audit)
-        conn.info[AlertWork].wake = True
+        tx.alerts.wake = True
         return backfill
 
     @override
@@ -190,8 +191,9 @@ class SqlBackfills(StoreBase, BackfillStore):
     @override
     @write_transaction
     def advance_backfill(
-        self, conn: Connection, backfill_id: str, *, now: Millis
+        self, tx: Transaction, backfill_id: str, *, now: Millis
     ) -> Execution | None:
+        conn = tx.conn
         if (data := conn.scalar(_TRY_LOCK, {"key": backfill_id})) is None:
             return None
         before = BACKFILL.load(data)
@@ -216,7 +218,7 @@ class SqlBackfills(StoreBase, BackfillStore):
                 return None
             self._statements.insert_executions(conn, [run])
             if run.awaits_parents:
-                note_waiting_run(conn, run, now)
+                note_waiting_run(tx, run, now)
         write_backfills(conn, [after])
         return run
 
@@ -227,8 +229,9 @@ class SqlBackfills(StoreBase, BackfillStore):
     @override
     @write_transaction
     def cancel_backfills(
-        self, conn: Connection, job_id: str, *, now: Millis, audit: Sequence[AuditEntry] = ()
+        self, tx: Transaction, job_id: str, *, now: Millis, audit: Sequence[AuditEntry] = ()
     ) -> tuple[Sequence[Backfill], Sequence[Execution]]:
+        conn = tx.conn
         # In the order of a result's locks. A run may start in between, so they are read again.
         conn.execute(_LOCK_RUNS, {"of": job_id})
         found = lock_open_backfills(conn, [job_id])[::-1]
@@ -238,7 +241,7 @@ class SqlBackfills(StoreBase, BackfillStore):
         write_backfills(conn, cancelled)
         runs = [execution_from_row(row) for row in conn.execute(_LOCK_RUNS, {"of": job_id})]
         ended = write_cancellations(conn, runs, Reason.REQUESTED, now)
-        record_outcomes(conn, self._statements, ended)
+        record_outcomes(tx, ended)
         write_audit(conn, self._statements, audit)
         return cancelled, ended
 

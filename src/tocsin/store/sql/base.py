@@ -1,9 +1,10 @@
 """The base class and transaction decorators of the SQL store.
 
 Each subclass implements one protocol of ``store.port``. The decorators turn a method that takes a
-connection into an async method that runs in its own transaction.
+connection or a ``Transaction`` into an async method that runs in its own transaction.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Coroutine
 from functools import wraps
 from typing import Any, Concatenate, Literal, ParamSpec, Protocol, TypeAlias, TypeVar
@@ -12,6 +13,7 @@ from sqlalchemy import Connection
 
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.transaction import Transaction
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -45,13 +47,17 @@ class Database(Protocol):
         """Run a read-only transaction on a consistent snapshot."""
 
 
-class StoreBase:
+class StoreBase(ABC):
     """The base class of the SQL store's mixins."""
 
     def __init__(self, database: Database, statements: Statements, cache: JobCache) -> None:
         self._db = database
         self._statements = statements
         self._cache = cache
+
+    @abstractmethod
+    async def _write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+        """Run a write transaction, including the work that it leaves for its end."""
 
 
 def read_transaction(
@@ -67,25 +73,25 @@ def read_transaction(
 
 
 def write_transaction(
-    work: Callable[Concatenate[S, Connection, P], T],
+    work: Callable[Concatenate[S, Transaction, P], T],
 ) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
     """Wrap a method in a write transaction."""
 
     @wraps(work)
     async def method(self: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await self._db.write(lambda conn: work(self, conn, *args, **kwargs))
+        return await self._write(lambda tx: work(self, tx, *args, **kwargs))
 
     return method
 
 
 def engine_transaction(
-    work: Callable[Concatenate[S, Connection, P], T],
+    work: Callable[Concatenate[S, Transaction, P], T],
 ) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
     """Wrap a method in a write transaction that does not wait behind user writes."""
 
     @wraps(work)
     async def method(self: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await self._db.write(lambda conn: work(self, conn, *args, **kwargs), "engine")
+        return await self._write(lambda tx: work(self, tx, *args, **kwargs), "engine")
 
     return method
 

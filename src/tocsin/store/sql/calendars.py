@@ -19,7 +19,7 @@ from tocsin.domain.schedule.open_days import OpenDays, decode_open_days
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql import counters
-from tocsin.store.sql.dependency_work import dependency_work, lock_dependencies
+from tocsin.store.sql.dependency_work import lock_dependencies
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.monitoring_rows import try_decode_monitor
 from tocsin.store.sql.monitoring_tables import documents, monitors, watches
@@ -34,8 +34,8 @@ from tocsin.store.sql.resource_users import (
 )
 from tocsin.store.sql.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.signals import request_subject_review
-from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import LIVE, executions, jobs, timers
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.waiting import revise_waiting_executions
 
 MAX_NAMED = 5
@@ -55,8 +55,9 @@ def require_unused_calendar(conn: Connection, namespace: str, name: str) -> None
         )
 
 
-def update_calendar_users(conn: Connection, statements: Statements, calendar: Document) -> None:
+def update_calendar_users(tx: Transaction, calendar: Document) -> None:
     """Give a calendar's days to its users, and revise their timers, deadlines and waiting runs."""
+    conn = tx.conn
     namespace, name, now = calendar.namespace, calendar.name, calendar.updated_at
     days = decode_open_days(str(calendar.data["open_days"]))
     silences = {"kind": DocumentKind.SILENCE.value, "namespace": namespace}
@@ -65,19 +66,18 @@ def update_calendar_users(conn: Connection, statements: Statements, calendar: Do
         recurring = edit_schedule(schedule, days, now + 1).schedule.to_stored_json()
         data = dump_json({**document.data, "recurring": recurring})
         conn.execute(update(documents).filter_by(**silences, name=document.name).values(data=data))
-    steps = _update_monitors(conn, namespace, name, days, now)
-    edited = _update_jobs(conn, statements, calendar, days)
+    steps = _update_monitors(tx, namespace, name, days, now)
+    edited = _update_jobs(tx, calendar, days)
     lock_dependencies(conn)  # Now, because the caller goes on to lock the incidents.
     for monitor, before, step in steps:
         edited.append(monitor.id)
         if due := find_postponed_run(monitor, before, step.state, now):
             mark_postponed(conn, monitor, due, now)  # Or its previous success would count.
-    dependency_work(conn, now).with_new_days += edited
+    tx.dependency_work(now).with_new_days += edited
 
 
-def _update_jobs(
-    conn: Connection, statements: Statements, calendar: Document, days: OpenDays
-) -> list[str]:
+def _update_jobs(tx: Transaction, calendar: Document, days: OpenDays) -> list[str]:
+    conn = tx.conn
     namespace, name, now = calendar.namespace, calendar.name, calendar.updated_at
     candidates = select_job_candidates(conn, namespace, calendar.kind, name)
     before: list[counters.CountedJob] = []
@@ -99,7 +99,9 @@ def _update_jobs(
             job, timer = edit_job(old, fires.get(old.id), days, now)
             edited.append(job.id)
             if job.id in unfinished:
-                ended += revise_waiting_executions(conn, statements, job, spec_text(old.spec), now)
+                ended += revise_waiting_executions(
+                    conn, tx.statements, job, spec_text(old.spec), now
+                )
             rows.append(_changed_columns(job))
             new_timers += [] if timer is None else [timer_row(timer)]
             before.append((old.status, sizes[old.id], namespace))
@@ -108,10 +110,10 @@ def _update_jobs(
             conn.execute(_UPDATE_JOB, rows)
             conn.execute(delete(timers).where(timers.c.job_id.in_([row["key"] for row in rows])))
         if new_timers:
-            statements.insert_timers(conn, new_timers)
+            tx.statements.insert_timers(conn, new_timers)
     if edited:
-        record_outcomes(conn, statements, ended)
-        statements.add_to_counters(conn, counters.compute_deltas(before, after))
+        record_outcomes(tx, ended)
+        tx.statements.add_to_counters(conn, counters.compute_deltas(before, after))
     return edited
 
 
@@ -128,21 +130,21 @@ def _changed_columns(job: Job) -> dict[str, Any]:
 
 
 def _update_monitors(
-    conn: Connection, namespace: str, name: str, days: OpenDays, now: Millis
+    tx: Transaction, namespace: str, name: str, days: OpenDays, now: Millis
 ) -> list[tuple[Monitor, MonitorState, MonitorUpdate]]:
     query = select_monitor_candidates(namespace, name).order_by(monitors.c.id)
     # Read again after the lock: a concurrent edit changes the row that is not locked.
-    conn.execute(query.with_for_update(of=watches))
+    tx.conn.execute(query.with_for_update(of=watches))
     steps = []
-    for one in _load_monitors(conn, query, name):
+    for one in _load_monitors(tx.conn, query, name):
         monitor, step = edit_monitor(one.monitor, one.state, days, now)
         steps.append((monitor, one.state, step))
         if one.state.alerting:
-            request_subject_review(conn, monitor.id)
+            request_subject_review(tx, monitor.id)
     if steps:
         rows = [{"key": one.id, "spec": monitor_spec_text(one.spec)} for one, _, _ in steps]
-        conn.execute(_UPDATE_MONITOR, rows)
-        save_monitor_updates(conn, steps, now)
+        tx.conn.execute(_UPDATE_MONITOR, rows)
+        save_monitor_updates(tx, steps, now)
     return steps
 
 

@@ -11,7 +11,6 @@ from typing import Any, TypeAlias, TypeVar
 
 import structlog
 from msgspec.structs import replace
-from sqlalchemy import Connection
 
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.execution import Execution, Reason, State, close_execution
@@ -23,7 +22,6 @@ from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_
 from tocsin.store.sql import counters
 from tocsin.store.sql.claimed_rows import try_decode_execution
 from tocsin.store.sql.dependency_work import note_waiting_run
-from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.live import (
     existing_execution_ids,
     load_planned_fire_times,
@@ -36,7 +34,8 @@ from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.pool_admission import PoolAdmission
 from tocsin.store.sql.pool_entries import QueuePlace, add_to_pool_queues, vacate_place
 from tocsin.store.sql.rows import EXECUTION_WIDTH, Row
-from tocsin.store.sql.statements import ClaimExclusions, DueTimer, Statements
+from tocsin.store.sql.statements import ClaimExclusions, DueTimer
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.windows import bind_claims
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -63,17 +62,11 @@ class ClaimTransaction:
     writing repeat until the limit is reached or no work is left.
     """
 
-    def __init__(
-        self,
-        conn: Connection,
-        statements: Statements,
-        cache: JobCache,
-        request: ClaimRequest,
-        plan: Planner,
-    ) -> None:
-        self._conn = conn
-        self._statements = statements
-        self._cache = cache
+    def __init__(self, tx: Transaction, request: ClaimRequest, plan: Planner) -> None:
+        self._tx = tx
+        self._conn = tx.conn
+        self._statements = tx.statements
+        self._cache = tx.cache
         self._request = request
         self._plan = plan
         self._left = {False: request.ahead_limit, True: request.exact_limit}
@@ -110,8 +103,7 @@ class ClaimTransaction:
         ended = self._closed
         if ended:
             record_outcomes(
-                self._conn,
-                self._statements,
+                self._tx,
                 ended,
                 node=self._request.incarnation,
                 running=self._jobs_catching_up(ended),
@@ -415,7 +407,7 @@ class ClaimTransaction:
                 elif row.state.final:
                     self._closed.append(row)
                 elif row.awaits_parents:
-                    note_waiting_run(conn, row, self._request.now)
+                    note_waiting_run(self._tx, row, self._request.now)
                 elif row.queued:
                     self._queued.setdefault(row.job_id, row)
                 elif job.spec.pool is not None:

@@ -37,6 +37,7 @@ from tocsin.store.sql.results import (
 )
 from tocsin.store.sql.statements import WriteOutcome
 from tocsin.store.sql.tables import CLAIMED, executions, jobs
+from tocsin.store.sql.transaction import Transaction
 
 # Enum members bound to module names for speed: see domain/value.py.
 _STORED = WriteOutcome.STORED
@@ -53,8 +54,8 @@ class SqlClaims(StoreBase, ClaimStore):
 
     @override
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:
-        return await self._db.write(
-            lambda conn: ClaimTransaction(conn, self._statements, self._cache, request, plan).run(),
+        return await self._write(
+            lambda tx: ClaimTransaction(tx, request, plan).run(),
             "engine" if request.ahead_limit else "urgent",
         )
 
@@ -90,24 +91,25 @@ class SqlClaims(StoreBase, ClaimStore):
     @override
     @engine_transaction
     def release_claims(
-        self, conn: Connection, incarnation: str, ids: Sequence[str], *, now: Millis
+        self, tx: Transaction, incarnation: str, ids: Sequence[str], *, now: Millis
     ) -> None:
         del now  # the release time is not stored
         release = update(executions).values(state=State.PENDING.value, owner=None)
         for part in id_chunks(ids):
-            conn.execute(release.where(*_owned_conditions(incarnation, part)))
+            tx.conn.execute(release.where(*_owned_conditions(incarnation, part)))
 
     @override
     @engine_transaction
     def record(
         self,
-        conn: Connection,
+        tx: Transaction,
         incarnation: str,
         results: Sequence[Execution],
         *,
         now: Millis,
         cancel_check: CancelCheck,
     ) -> RecordResult:
+        conn = tx.conn
         if not self._statements.node_exists(conn, incarnation):
             raise LeaseRevoked(incarnation)
         if holds := {
@@ -124,8 +126,7 @@ class SqlClaims(StoreBase, ClaimStore):
         )
         if outcomes.count(_STORED) == len(outcomes):
             record_outcomes(
-                conn,
-                self._statements,
+                tx,
                 batch,
                 node=incarnation,
                 limits=self._cache.limits,
@@ -158,9 +159,7 @@ class SqlClaims(StoreBase, ClaimStore):
             ):
                 write_attempts(conn, result)
         if ended:
-            record_outcomes(
-                conn, self._statements, ended, node=incarnation, limits=self._cache.limits, now=now
-            )
+            record_outcomes(tx, ended, node=incarnation, limits=self._cache.limits, now=now)
         return RecordResult(stored=stored, rejected=rejected)
 
 

@@ -12,6 +12,7 @@ from tocsin.store.sql.monitoring_rows import PROBLEM
 from tocsin.store.sql.monitoring_tables import component_problems
 from tocsin.store.sql.signals import add_signals, lock_incidents
 from tocsin.store.sql.sweep import last_incident_end
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 _ALL = select(component_problems, last_incident_end(component_problems.c.id).label("left_at"))
@@ -32,10 +33,10 @@ class SqlComponents(StoreBase, ComponentStore):
 
     @override
     @engine_transaction
-    def change_problems(self, conn: Connection, changes: ProblemChanges, *, now: Millis) -> None:
-        lock_incidents(conn)
+    def change_problems(self, tx: Transaction, changes: ProblemChanges, *, now: Millis) -> None:
+        lock_incidents(tx.conn)
         for part in sorted_chunks(changes.deleted):
-            conn.execute(delete(component_problems).where(component_problems.c.id.in_(part)))
+            tx.conn.execute(delete(component_problems).where(component_problems.c.id.in_(part)))
         rows = [{"id": one.problem.id, "data": PROBLEM.dump(one)} for one in changes.saved]
-        upsert_rows(conn, component_problems, rows)
-        add_signals(conn, changes.signals, now=now)
+        upsert_rows(tx.conn, component_problems, rows)
+        add_signals(tx, changes.signals, now=now)

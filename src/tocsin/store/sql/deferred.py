@@ -61,6 +61,7 @@ from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.run_requests import answer_requests
 from tocsin.store.sql.runners import load_namespace_runners
 from tocsin.store.sql.tables import CLAIMED, LIVE, executions, jobs, timers
+from tocsin.store.sql.transaction import Transaction
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -117,17 +118,18 @@ class SqlDeferred(StoreBase, DeferredStore):
         attempts: Sequence[tuple[DeferredAttempt, int]],
         requests: Sequence[RunRequest] = (),
     ) -> HandOverResult:
-        return await self._db.write(
-            lambda conn: self._defer_attempts(conn, incarnation, attempts, requests), "urgent"
+        return await self._write(
+            lambda tx: self._defer_attempts(tx, incarnation, attempts, requests), "urgent"
         )
 
     def _defer_attempts(
         self,
-        conn: Connection,
+        tx: Transaction,
         incarnation: str,
         attempts: Sequence[tuple[DeferredAttempt, int]],
         requests: Sequence[RunRequest],
     ) -> HandOverResult:
+        conn = tx.conn
         locked, definitions = self._lock_executions(conn, [one.execution_id for one, _ in attempts])
         results: dict[str, Execution] = {}
         new: dict[str, DeferredRun] = {}
@@ -163,7 +165,7 @@ class SqlDeferred(StoreBase, DeferredStore):
         self._statements.mark_deferred(conn, list(new))
         write_attempt(conn, *(run.attempt for run in new.values()))
         write_execution_states(conn, cancelled)
-        record_outcomes(conn, self._statements, cancelled)
+        record_outcomes(tx, cancelled)
         return HandOverResult(
             executions=[results.get(one.execution_id) for one, _ in attempts], answers=answers
         )
@@ -193,7 +195,7 @@ class SqlDeferred(StoreBase, DeferredStore):
     @engine_transaction
     def record_response(
         self,
-        conn: Connection,
+        tx: Transaction,
         execution_id: str,
         call: Attempt,
         *,
@@ -202,13 +204,11 @@ class SqlDeferred(StoreBase, DeferredStore):
         now: Millis,
     ) -> Sequence[Execution]:
         if until := requested_hold(call, retry_after, now):
-            hold_pools(conn, {execution_id: until})
+            hold_pools(tx.conn, {execution_id: until})
         decide = partial(
             deferred.record_response, call=call, written=written, retry_after=retry_after, now=now
         )
-        done = update_run(
-            conn, self._statements, self._cache, execution_id, call.number, decide=decide, now=now
-        )
+        done = update_run(tx, execution_id, call.number, decide=decide, now=now)
         return () if done is None else done.changed
 
     @override
@@ -239,39 +239,31 @@ class SqlDeferred(StoreBase, DeferredStore):
     @override
     @write_transaction
     def update_run(
-        self,
-        conn: Connection,
-        execution_id: str,
-        number: int,
-        decide: RunTransition,
-        *,
-        now: Millis,
+        self, tx: Transaction, execution_id: str, number: int, decide: RunTransition, *, now: Millis
     ) -> RunUpdate | None:
-        return update_run(
-            conn, self._statements, self._cache, execution_id, number, decide=decide, now=now
-        )
+        return update_run(tx, execution_id, number, decide=decide, now=now)
 
     @override
     async def assign_runs(
         self, requests: Sequence[RunRequest], *, now: Millis
     ) -> tuple[RunAnswers, Sequence[Execution]]:
-        return await self._db.write(lambda conn: self._assign_runs(conn, requests, now), "urgent")
+        return await self._write(lambda tx: self._assign_runs(tx, requests, now), "urgent")
 
     def _assign_runs(
-        self, conn: Connection, requests: Sequence[RunRequest], now: Millis
+        self, tx: Transaction, requests: Sequence[RunRequest], now: Millis
     ) -> tuple[RunAnswers, Sequence[Execution]]:
-        locked, definitions = self._lock_executions(conn, {one.execution_id for one in requests})
+        locked, definitions = self._lock_executions(tx.conn, {one.execution_id for one in requests})
         runs = (
             DeferredRun(
                 attempt=one, execution=locked[one.execution_id], job=definitions.get(one.job_id)
             )
-            for one in load_attempts(conn, list(locked))
+            for one in load_attempts(tx.conn, list(locked))
         )
         before = {(run.execution.id, run.attempt.number): end_if_superseded(run) for run in runs}
-        answers = self._answer_requests(conn, before.values(), requests, now)
+        answers = self._answer_requests(tx.conn, before.values(), requests, now)
         after = {(one.execution_id, one.number): run for one, (run, _) in answers.items()}
         changes = [(before[key], run) for key, run in after.items()]
-        updates = write_runs(conn, self._statements, self._cache, changes, now)
+        updates = write_runs(tx, changes, now)
         return answers, [execution for one in updates for execution in one.changed]
 
     @override
@@ -294,8 +286,9 @@ class SqlDeferred(StoreBase, DeferredStore):
     @override
     @engine_transaction
     def check_run_timeouts(
-        self, conn: Connection, *, now: Millis, limit: int
+        self, tx: Transaction, *, now: Millis, limit: int
     ) -> Sequence[RunUpdate]:
+        conn = tx.conn
         available_at = get_metadata(conn, LAST_AVAILABLE_AT)
         if available_at is not None and now - int(available_at) > SHORTEST_OUTAGE:
             return []
@@ -317,7 +310,7 @@ class SqlDeferred(StoreBase, DeferredStore):
             if misses_runner(after, now):
                 after = review_runners(after, registered(namespace), now)
             changes.append((run, check_timeouts(after, policy, since, now)))
-        return write_runs(conn, self._statements, self._cache, changes, now)
+        return write_runs(tx, changes, now)
 
     @override
     @read_transaction
@@ -340,15 +333,15 @@ class SqlDeferred(StoreBase, DeferredStore):
 
     @override
     @write_transaction
-    def delete_run_history(self, conn: Connection, *, before: Millis, limit: int) -> int:
+    def delete_run_history(self, tx: Transaction, *, before: Millis, limit: int) -> int:
         count = 0
         for table in (output_chunks, deferred_attempts):
             key, owner = tuple(table.primary_key), table.c.execution_id
             orphans = select(*key).where(
                 owner < min_id_at_time(before), ~exists().where(executions.c.id == owner)
             )
-            rows = [tuple(row) for row in conn.execute(orphans.limit(limit - count))]
+            rows = [tuple(row) for row in tx.conn.execute(orphans.limit(limit - count))]
             if rows:
-                conn.execute(delete(table).where(tuple_(*key).in_(rows)))
+                tx.conn.execute(delete(table).where(tuple_(*key).in_(rows)))
             count += len(rows)
         return count

@@ -28,6 +28,7 @@ from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.signals import add_signals
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.transaction import Transaction
 
 _WITH_VERSION = select(executions, jobs.c.version).select_from(
     executions.outerjoin(jobs, jobs.c.id == executions.c.job_id)
@@ -37,20 +38,13 @@ _LOCKED_EXECUTION = _EXECUTION.with_for_update(of=executions)
 
 
 def update_run(
-    conn: Connection,
-    statements: Statements,
-    cache: JobCache,
-    execution_id: str,
-    number: int,
-    *,
-    decide: RunTransition,
-    now: Millis,
+    tx: Transaction, execution_id: str, number: int, *, decide: RunTransition, now: Millis
 ) -> RunUpdate | None:
     """Lock a deferred attempt and store what ``decide`` returns, in the caller's transaction."""
-    run = load_run(conn, statements, cache, execution_id, number, lock=True)
+    run = load_run(tx.conn, tx.statements, tx.cache, execution_id, number, lock=True)
     if run is None:
         return None
-    return write_runs(conn, statements, cache, [(run, decide(end_if_superseded(run)))], now)[0]
+    return write_runs(tx, [(run, decide(end_if_superseded(run)))], now)[0]
 
 
 def load_runs(
@@ -101,28 +95,24 @@ def end_if_superseded(run: DeferredRun) -> DeferredRun:
 
 
 def write_runs(
-    conn: Connection,
-    statements: Statements,
-    cache: JobCache,
-    changes: Sequence[tuple[DeferredRun, DeferredRun]],
-    now: Millis,
+    tx: Transaction, changes: Sequence[tuple[DeferredRun, DeferredRun]], now: Millis
 ) -> list[RunUpdate]:
     """Store the changes in (before, after) pairs of deferred runs, and record those that ended."""
-    write_attempt(conn, *(new.attempt for old, new in changes if new.attempt != old.attempt))
+    write_attempt(tx.conn, *(new.attempt for old, new in changes if new.attempt != old.attempt))
     updates = []
     for before, after in changes:
         execution = after.execution
         if execution != before.execution:
-            write_execution_states(conn, [execution])
-            write_attempts(conn, execution)
+            write_execution_states(tx.conn, [execution])
+            write_attempts(tx.conn, execution)
         for new in after.output:
-            append_output(conn, execution.id, after.attempt.number, new)
+            append_output(tx.conn, execution.id, after.attempt.number, new)
         if execution.trigger is not TriggerKind.BACKFILL:
-            add_signals(conn, after.signals, now=now)
+            add_signals(tx, after.signals, now=now)
         changed = [] if execution.state is before.execution.state else [execution]
         updates.append(RunUpdate(run=replace(after, signals=(), output=()), changed=changed))
     ended = [execution for one in updates for execution in one.changed]
     # A run is skipped here only in favour of another one.
     running = {one.job_id for one in ended if one.state is State.SKIPPED}
-    record_outcomes(conn, statements, ended, running=running, limits=cache.limits, now=now)
+    record_outcomes(tx, ended, running=running, limits=tx.cache.limits, now=now)
     return updates

@@ -15,8 +15,6 @@ from tocsin.store.port.dependencies import DependencyChanges, DependencyStore
 from tocsin.store.sql.base import engine_transaction, read_transaction
 from tocsin.store.sql.dependency_tables import job_parents
 from tocsin.store.sql.dependency_work import (
-    DependencyWork,
-    dependency_work,
     has_children,
     lock_dependencies,
 )
@@ -32,6 +30,7 @@ from tocsin.store.sql.parent_waits import (
 )
 from tocsin.store.sql.parents import ParentLinks, list_child_ids, list_stale_children
 from tocsin.store.sql.tables import jobs
+from tocsin.store.sql.transaction import DependencyWork, Transaction
 
 WAITS_PER_TRANSACTION = 500
 
@@ -62,21 +61,22 @@ class SqlDependencies(SqlJobs, DependencyStore):
 
     @override
     @engine_transaction
-    def check_dependencies(self, conn: Connection, *, now: Millis) -> bool:
-        due = list_due_waits(conn, now, WAITS_PER_TRANSACTION)
-        stale = list_stale_children(conn, EDITS_PER_TRANSACTION)
+    def check_dependencies(self, tx: Transaction, *, now: Millis) -> bool:
+        due = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
+        stale = list_stale_children(tx.conn, EDITS_PER_TRANSACTION)
         if due or stale:
-            work = dependency_work(conn, now)
+            work = tx.dependency_work(now)
             work.due += due
             work.stale += stale
         return len(due) == WAITS_PER_TRANSACTION or len(stale) == EDITS_PER_TRANSACTION
 
-    def _finish_dependency_work(self, conn: Connection, work: DependencyWork) -> DependencyChanges:
+    def _finish_dependency_work(self, tx: Transaction, work: DependencyWork) -> DependencyChanges:
         """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
+        conn = tx.conn
         changes, now = DependencyChanges(), work.now
         links = ParentLinks(conn, self._statements, self._cache)
-        waits = WaitResolver(conn, self._statements, links, changes, now)
-        followed = self._follow_edits(conn, links, work, changes)
+        waits = WaitResolver(tx, links, changes, now)
+        followed = self._follow_edits(tx, links, work, changes)
         self._start_followers(conn, links, work)
         # By default a run waits until the next one, whose success must not precede its end.
         due = {*work.due, *find_due_waits_of_jobs(conn, (one.job_id for one in work.new_runs), now)}
@@ -103,7 +103,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         return changes
 
     def _follow_edits(
-        self, conn: Connection, links: ParentLinks, work: DependencyWork, changes: DependencyChanges
+        self, tx: Transaction, links: ParentLinks, work: DependencyWork, changes: DependencyChanges
     ) -> set[str]:
         """Pass new names and schedules on to children, and to theirs; return those that agree."""
         followed: set[str] = set()
@@ -111,18 +111,18 @@ class SqlDependencies(SqlJobs, DependencyStore):
         children = list(dict.fromkeys(work.stale))
         while len(followed) < EDITS_PER_TRANSACTION:
             if children:
-                if self._follow(conn, links, job_id := children.pop(), work.now, changes):
+                if self._follow(tx, links, job_id := children.pop(), work.now, changes):
                     followed.add(job_id)
             elif parent_id := min(work.edited.keys() - seen, default=None):
                 seen.add(parent_id)
-                children = list(list_child_ids(conn, parent_id, EDITS_PER_TRANSACTION))
+                children = list(list_child_ids(tx.conn, parent_id, EDITS_PER_TRANSACTION))
             else:
                 break
         return followed
 
     def _follow(
         self,
-        conn: Connection,
+        tx: Transaction,
         links: ParentLinks,
         job_id: str,
         now: Millis,
@@ -133,12 +133,12 @@ class SqlDependencies(SqlJobs, DependencyStore):
         parents = [one.subject for one in links.load([job_id]).get(job_id, ())]
         if job is None or len(parents) != len(job.spec.after) or not parents:
             return True
-        (view,) = load_job_views(conn, [job], now)
-        last = last_planned_fire(conn, job_id, until=now + MINUTE)
+        (view,) = load_job_views(tx.conn, [job], now)
+        last = last_planned_fire(tx.conn, job_id, until=now + MINUTE)
         if (change := plan_follow(view, parents, now=now, last_planned=last)) is None:
             return True
         ended = self._change_job(
-            conn,
+            tx,
             change.job,
             if_version=job.version,
             if_fire_at=view.next_fire_at,

@@ -4,8 +4,6 @@ A transaction that concerns none notes nothing, and so takes no lock and runs no
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
-from typing import Any
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, exists, select
@@ -29,6 +27,7 @@ from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.metadata_keys import lock_metadata
 from tocsin.store.sql.rows import UNREADABLE, load_json
 from tocsin.store.sql.tables import jobs
+from tocsin.store.sql.transaction import Transaction
 
 _PARENTS = select(jobs.c.id, jobs.c.kind).where(
     in_ids(jobs.c.id),
@@ -39,39 +38,6 @@ _PARENTS = select(jobs.c.id, jobs.c.kind).where(
     .is_not(None),
 )
 _HAS_CHILDREN = select(exists().where(job_parents.c.parent_id == bindparam("of")))
-
-
-@dataclass(slots=True)
-class DependencyWork:
-    """The changes of one transaction that links, results and waits must follow."""
-
-    now: Millis = 0
-    new_runs: list[Execution] = field(default_factory=list)
-    results: list[ParentResult] = field(default_factory=list)
-    unscheduled_successes: list[ParentResult] = field(default_factory=list)
-    """The results of parents without a schedule, each of which starts a run of their followers."""
-    children: dict[str, Job] = field(default_factory=dict)
-    """The jobs whose ``after``, ``wait`` or schedule may have changed, by id."""
-    edited: dict[str, Job | Monitor] = field(default_factory=dict)
-    """Renamed, rescheduled or paused jobs and monitors as they were before, by id."""
-    with_new_days: list[str] = field(default_factory=list)
-    """The ids of jobs and monitors whose calendar was edited."""
-    deleted: dict[str, str] = field(default_factory=dict)
-    """The names of deleted jobs and monitors, by id."""
-    due: list[str] = field(default_factory=list)
-    """The ids of waiting executions whose check is due."""
-    stale: list[str] = field(default_factory=list)
-    """The ids of jobs that must follow an earlier edit of a parent."""
-
-
-def dependency_work(conn: Connection, now: Millis) -> DependencyWork:
-    """Return the transaction's notes, which are created on first use."""
-    info: dict[Any, Any] = conn.info
-    work: DependencyWork = info.get(DependencyWork) or info.setdefault(
-        DependencyWork, DependencyWork()
-    )
-    work.now = max(work.now, now)
-    return work
 
 
 def lock_dependencies(conn: Connection) -> None:
@@ -88,23 +54,23 @@ def has_children(conn: Connection, parent_id: str) -> bool:
     return bool(conn.scalar(_HAS_CHILDREN, {"of": parent_id}))
 
 
-def note_waiting_run(conn: Connection, execution: Execution, now: Millis) -> None:
+def note_waiting_run(tx: Transaction, execution: Execution, now: Millis) -> None:
     """Note an execution from ``await_parents`` that this transaction has inserted."""
-    dependency_work(conn, now).new_runs.append(execution)
+    tx.dependency_work(now).new_runs.append(execution)
 
 
-def note_job_results(conn: Connection, results: Sequence[Execution], now: Millis) -> None:
+def note_job_results(tx: Transaction, results: Sequence[Execution], now: Millis) -> None:
     """Note the successes of jobs that have children."""
     successes = [one for one in results if one.state is State.SUCCEEDED]
     kinds = {
         row.id: row.kind
         for part in sorted_chunks(one.job_id for one in successes)
-        for row in conn.execute(_PARENTS, {"ids": part})
+        for row in tx.conn.execute(_PARENTS, {"ids": part})
     }
     for one in successes:
         is_unscheduled = kinds.get(one.job_id) == OnDemand.name
         if is_unscheduled or (one.job_id in kinds and one.counts_for_children):
-            work = dependency_work(conn, max(now, one.finished_at or 0))
+            work = tx.dependency_work(max(now, one.finished_at or 0))
             result = ParentResult(parent_id=one.job_id, period=one.logical_time)
             work.results.append(result)
             if is_unscheduled:
@@ -112,17 +78,17 @@ def note_job_results(conn: Connection, results: Sequence[Execution], now: Millis
 
 
 def note_report(
-    conn: Connection, monitor: Monitor, before: MonitorState, after: MonitorState, report: Report
+    tx: Transaction, monitor: Monitor, before: MonitorState, after: MonitorState, report: Report
 ) -> None:
     """Note the start or result that a report has brought a monitor with children."""
     now = report.at
     if after.health is Health.PAUSED and report.status is not ReportStatus.LOG:
-        dependency_work(conn, now).results += find_ignored_results(monitor, report)
+        tx.dependency_work(now).results += find_ignored_results(monitor, report)
         return
     succeeded = after.succeeded_at != before.succeeded_at
     if not succeeded and (after.began_at, after.failed_at) == (before.began_at, before.failed_at):
         return
-    work = dependency_work(conn, now)
+    work = tx.dependency_work(now)
     results = find_report_results(monitor, before, after, report)
     work.results += results
     if monitor.spec.schedule is None:
@@ -131,33 +97,33 @@ def note_report(
         work.edited.setdefault(monitor.id, monitor)
 
 
-def note_new_jobs(conn: Connection, new: Sequence[Job]) -> None:
+def note_new_jobs(tx: Transaction, new: Sequence[Job]) -> None:
     """Note the new jobs that have parents."""
     for job in new:
         if job.spec.after:
-            dependency_work(conn, job.created_at).children[job.id] = job
+            tx.dependency_work(job.created_at).children[job.id] = job
 
 
-def note_job_change(conn: Connection, job: Job, old_name: str, old_spec: str, now: Millis) -> None:
+def note_job_change(tx: Transaction, job: Job, old_name: str, old_spec: str, now: Millis) -> None:
     """Note what an edit or a deletion means for a job as a child, and as a parent."""
     try:
         old = spec_from_json(load_json(old_spec))
     except UNREADABLE:
         old = None
     if job.spec.after or old is None or old.after:
-        dependency_work(conn, now).children[job.id] = job
+        tx.dependency_work(now).children[job.id] = job
     if job.status is JobStatus.DELETED:
-        dependency_work(conn, now).deleted[job.id] = job.name
+        tx.dependency_work(now).deleted[job.id] = job.name
     elif old is None or (old_name, old.schedule) != (job.name, job.spec.schedule):
         before = replace(job, name=old_name, spec=old or job.spec)
-        dependency_work(conn, now).edited.setdefault(job.id, before)
+        tx.dependency_work(now).edited.setdefault(job.id, before)
 
 
 def note_monitor_change(
-    conn: Connection, before: MonitorWithState, monitor: Monitor, state: MonitorState
+    tx: Transaction, before: MonitorWithState, monitor: Monitor, state: MonitorState
 ) -> None:
     """Note an edit, a pause or the end of a pause of a monitor."""
     paused = {before.state.health is Health.PAUSED, state.health is Health.PAUSED}
     if monitor != before.monitor or len(paused) > 1:
         now = max(monitor.updated_at, state.since)
-        dependency_work(conn, now).edited.setdefault(monitor.id, before.monitor)
+        tx.dependency_work(now).edited.setdefault(monitor.id, before.monitor)

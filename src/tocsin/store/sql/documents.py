@@ -27,6 +27,7 @@ from tocsin.store.sql.resource_users import (
 )
 from tocsin.store.sql.rows import dump_json, sanitize_text
 from tocsin.store.sql.signals import lock_incidents
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import put_if_version
 
 
@@ -40,12 +41,13 @@ class SqlDocuments(StoreBase, DocumentStore):
     @write_transaction
     def put_document(
         self,
-        conn: Connection,
+        tx: Transaction,
         document: Document,
         *,
         if_version: int | None,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
+        conn = tx.conn
         row = {column.name: getattr(document, column.name) for column in documents.columns}
         row |= {"kind": document.kind.value, "data": dump_json(dict(document.data))}
         is_channel = document.kind is DocumentKind.CHANNEL
@@ -59,14 +61,14 @@ class SqlDocuments(StoreBase, DocumentStore):
         stored = put_if_version(conn, documents, row, if_version)
         if stored:
             if changes_days:
-                update_calendar_users(conn, self._statements, document)
-            _request_incident_review(conn, document.namespace)
+                update_calendar_users(tx, document)
+            _request_incident_review(tx, document.namespace)
             if document.kind is DocumentKind.DIGEST:
                 discard_digest_message(conn, document.namespace, document.name, deleted=False)
             if moved:
-                resend_open_incidents(conn, document.namespace, document.name, document.updated_at)
+                resend_open_incidents(tx, document.namespace, document.name, document.updated_at)
             if is_channel:
-                retry_failed_messages(conn, document.namespace, document.name, document.updated_at)
+                retry_failed_messages(tx, document.namespace, document.name, document.updated_at)
             write_audit(conn, self._statements, audit)
         return stored
 
@@ -74,13 +76,14 @@ class SqlDocuments(StoreBase, DocumentStore):
     @write_transaction
     def delete_document(
         self,
-        conn: Connection,
+        tx: Transaction,
         kind: DocumentKind,
         namespace: str,
         name: str,
         *,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
+        conn = tx.conn
         key = {
             "kind": kind.value,
             "namespace": sanitize_text(namespace),
@@ -90,7 +93,7 @@ class SqlDocuments(StoreBase, DocumentStore):
         if found:
             if kind is DocumentKind.CALENDAR:
                 require_unused_calendar(conn, namespace, name)
-            _request_incident_review(conn, namespace)
+            _request_incident_review(tx, namespace)
             if kind is DocumentKind.CHANNEL:
                 delete_channel_state(conn, namespace, name)
             if kind is DocumentKind.POOL:
@@ -117,7 +120,7 @@ def _destination_changed(conn: Connection, channel: Document) -> bool:
     return False
 
 
-def _request_incident_review(conn: Connection, namespace: str) -> None:
+def _request_incident_review(tx: Transaction, namespace: str) -> None:
     """Schedule a re-evaluation of a namespace's open incidents after a configuration change."""
-    lock_incidents(conn)
-    request_review(conn, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)
+    lock_incidents(tx.conn)
+    request_review(tx, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)

@@ -36,6 +36,7 @@ from tocsin.store.sql.pool_entries import add_to_pool_queues, vacate_place
 from tocsin.store.sql.requests import find_duplicate_request, store_request
 from tocsin.store.sql.rows import execution_from_row
 from tocsin.store.sql.tables import LIVE, executions, jobs
+from tocsin.store.sql.transaction import Transaction
 
 WITHOUT_BODIES = [
     null().label(column.name) if column.name in {"attempts", "input"} else column
@@ -97,7 +98,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
     @write_transaction
     def cancel_executions(
         self,
-        conn: Connection,
+        tx: Transaction,
         *,
         reason: Reason,
         now: Millis,
@@ -109,21 +110,21 @@ class SqlExecutions(StoreBase, ExecutionStore):
         live: list[Execution] = []
         if execution_id is not None:
             if is_id(execution_id):
-                rows = conn.execute(_LIVE_BY_ID, {"key": execution_id})
+                rows = tx.conn.execute(_LIVE_BY_ID, {"key": execution_id})
                 live = [execution_from_row(row) for row in rows]
         elif job_id is not None and is_id(job_id):
-            live = lock_unfinished_executions(conn, job_id)
-        ended = write_cancellations(conn, live, reason, now, force=force)
-        record_outcomes(conn, self._statements, ended)
+            live = lock_unfinished_executions(tx.conn, job_id)
+        ended = write_cancellations(tx.conn, live, reason, now, force=force)
+        record_outcomes(tx, ended)
         if ended:
-            write_audit(conn, self._statements, audit)
+            write_audit(tx.conn, self._statements, audit)
         return ended
 
     @override
     @write_transaction
     def add_execution(
         self,
-        conn: Connection,
+        tx: Transaction,
         execution: Execution,
         *,
         admit: AdmissionCheck,
@@ -132,6 +133,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
+        conn = tx.conn
         job_id = execution.job_id
         # Lock the job before reading, so that no execution is added concurrently.
         row = conn.execute(_LOCK_JOB, {"job_id": job_id}).first() if is_id(job_id) else None
@@ -159,7 +161,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
             place = vacate_place(conn, replaceable)
             replaced = write_cancellations(conn, replaceable, Reason.REPLACED, now)
             queued = len(replaced) < len(unfinished) or any(one.live for one in replaced)
-            record_outcomes(conn, self._statements, replaced)
+            record_outcomes(tx, replaced)
         if admission.state.final:
             stored = close_execution(execution, admission.state, admission.reason, now)
         else:
@@ -171,7 +173,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
             )
         self._statements.insert_executions(conn, [stored])
         if stored.state.final:
-            record_outcomes(conn, self._statements, [stored])
+            record_outcomes(tx, [stored])
         elif place and job.spec.pool and not stored.queued and stored.due <= now:
             add_to_pool_queues(conn, [(stored, job.spec.pool)], now, {job_id: place})
             stored = replace(stored, available_at=None)

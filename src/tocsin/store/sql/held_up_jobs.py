@@ -13,6 +13,7 @@ from tocsin.store.sql.monitoring_rows import SUBJECT
 from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.signals import add_signals
 from tocsin.store.sql.tables import AWAITS_PARENTS, executions
+from tocsin.store.sql.transaction import Transaction
 
 _wait, _member = parent_waits.c, incident_subjects.c
 _DOWN_PARENTS = select(_member.data).where(
@@ -45,15 +46,15 @@ def find_held_up_runs(conn: Connection, _now: Millis) -> Sequence[str]:
     ]
 
 
-def report_held_up_runs(conn: Connection, keys: Sequence[str], now: Millis) -> None:
+def report_held_up_runs(tx: Transaction, keys: Sequence[str], now: Millis) -> None:
     """Offer each run's job to its parent's incident, once."""
     pairs = [(run, parent_id) for run, _, parent_id in (key.partition("/") for key in keys)]
-    lock_dependencies(conn)
+    lock_dependencies(tx.conn)
     ids = {"ids": [run for run, _ in pairs]}
     # Locked, so that a pause of the job sees the alert and ends it.
-    rows = conn.execute(_TRY_LOCK, ids).all()
+    rows = tx.conn.execute(_TRY_LOCK, ids).all()
     runs = {run.id: run for run in map(try_decode_execution, rows) if run is not None}
-    locked_by_others = set(conn.scalars(_WAITING, ids)) - {row.id for row in rows}
+    locked_by_others = set(tx.conn.scalars(_WAITING, ids)) - {row.id for row in rows}
     if done := [{"run": run, "of": of} for run, of in pairs if run not in locked_by_others]:
-        conn.execute(_MARK_REPORTED, done)
-    add_signals(conn, [held_up_signal(runs[run], of, now) for run, of in pairs if run in runs])
+        tx.conn.execute(_MARK_REPORTED, done)
+    add_signals(tx, [held_up_signal(runs[run], of, now) for run, of in pairs if run in runs])

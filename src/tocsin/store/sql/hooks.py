@@ -11,6 +11,7 @@ from tocsin.domain.hooks import Hook
 from tocsin.store.port.hooks import HookStore
 from tocsin.store.sql.audit import write_audit
 from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.trigger_tables import job_hooks
 from tocsin.store.sql.upsert import upsert_rows
 
@@ -30,18 +31,18 @@ class SqlHooks(StoreBase, HookStore):
 
     @override
     @write_transaction
-    def put_hook(self, conn: Connection, hook: Hook, *, audit: Sequence[AuditEntry] = ()) -> None:
-        upsert_rows(conn, job_hooks, [asdict(hook)])
-        write_audit(conn, self._statements, audit)
+    def put_hook(self, tx: Transaction, hook: Hook, *, audit: Sequence[AuditEntry] = ()) -> None:
+        upsert_rows(tx.conn, job_hooks, [asdict(hook)])
+        write_audit(tx.conn, self._statements, audit)
 
     @override
     @write_transaction
     def delete_hook(
-        self, conn: Connection, job_id: str, *, audit: Sequence[AuditEntry] = ()
+        self, tx: Transaction, job_id: str, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
-        found = conn.execute(delete(job_hooks).filter_by(job_id=job_id)).rowcount == 1
+        found = tx.conn.execute(delete(job_hooks).filter_by(job_id=job_id)).rowcount == 1
         if found:
-            write_audit(conn, self._statements, audit)
+            write_audit(tx.conn, self._statements, audit)
         return found
 
 

@@ -22,7 +22,7 @@ from tocsin.store.sql.outbox_rows import (
     lock_outbox_rows,
     schedule_channel_check,
 )
-from tocsin.store.sql.signals import AlertWork
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
@@ -109,7 +109,7 @@ def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> l
 
 
 def save_incidents(
-    conn: Connection,
+    tx: Transaction,
     states: Collection[IncidentState],
     policies: Mapping[str, AlertPolicy],
     now: Millis,
@@ -122,6 +122,7 @@ def save_incidents(
     The outbox entries in ``updated`` replace the stored entries. The caller must hold the incident
     lock.
     """
+    conn = tx.conn
     ids = [state.id for state in states]
     stored = {
         row.id: row for part in sorted_chunks(ids) for row in conn.execute(_BY_ID, {"ids": part})
@@ -156,7 +157,7 @@ def save_incidents(
     upsert_rows(conn, notices, entry_rows)
     for (namespace, name), time in due.items():
         schedule_channel_check(conn, namespace, name, channels[namespace].get(name), time)
-        conn.info[AlertWork].wake |= time <= now
+        tx.alerts.wake |= time <= now
     # A closed incident waits for no recovery.
     if closed := [one for one in states if not one.open and one.down > 0]:
         conn.execute(_RELEASE_SUBJECTS, [{"of": one.id, "at": one.closed_at} for one in closed])
@@ -176,11 +177,11 @@ def save_memberships(conn: Connection, memberships: Iterable[IncidentMembership]
     upsert_rows(conn, incident_subjects, rows)
 
 
-def request_review(conn: Connection, *conditions: ColumnElement[bool]) -> None:
+def request_review(tx: Transaction, *conditions: ColumnElement[bool]) -> None:
     """Mark the matching incidents for immediate re-evaluation; requires the incident lock."""
     not_yet = or_(incidents.c.look_at.is_(None), incidents.c.look_at > 0)
-    if conn.execute(update(incidents).where(*conditions, not_yet).values(look_at=0)).rowcount:
-        conn.info[AlertWork].wake = True
+    if tx.conn.execute(update(incidents).where(*conditions, not_yet).values(look_at=0)).rowcount:
+        tx.alerts.wake = True
 
 
 def _incident_row(state: IncidentState, review_at: Millis | None) -> dict[str, object]:

@@ -7,8 +7,6 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from itertools import chain
 
-from sqlalchemy import Connection
-
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
 from tocsin.store.port import CreateOutcome, JobBatch, NewJob, StorageLimits
 from tocsin.store.sql.audit import write_audit
@@ -22,7 +20,7 @@ from tocsin.store.sql.new_jobs import (
 )
 from tocsin.store.sql.requests import delete_request, find_duplicate_request, store_request
 from tocsin.store.sql.rows import Row, job_row
-from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.transaction import Transaction
 
 
 class BatchConflict(Exception):
@@ -30,7 +28,7 @@ class BatchConflict(Exception):
 
 
 def create_job_batches(
-    conn: Connection, statements: Statements, sets: Sequence[JobBatch], *, limits: StorageLimits
+    tx: Transaction, sets: Sequence[JobBatch], *, limits: StorageLimits
 ) -> list[CreateOutcome]:
     """Store batches of new jobs, each atomically, and return each batch's outcome.
 
@@ -39,7 +37,7 @@ def create_job_batches(
     outcomes: list[CreateOutcome] = [None] * len(sets)
     todo = list(range(len(sets)))
     while todo:
-        part = _BatchGroup(conn, statements, sets, outcomes)
+        part = _BatchGroup(tx, sets, outcomes)
         # A batch that repeats an idempotency key waits for the earlier batch's outcome.
         todo = part.select_batches(todo)
         part.store(limits)
@@ -50,14 +48,11 @@ class _BatchGroup:
     """A group of job batches that have distinct idempotency keys and are inserted together."""
 
     def __init__(
-        self,
-        conn: Connection,
-        statements: Statements,
-        sets: Sequence[JobBatch],
-        outcomes: list[CreateOutcome],
+        self, tx: Transaction, sets: Sequence[JobBatch], outcomes: list[CreateOutcome]
     ) -> None:
-        self._conn = conn
-        self._statements = statements
+        self._tx = tx
+        self._conn = tx.conn
+        self._statements = tx.statements
         self._sets = sets
         self._outcomes = outcomes
         self._pending: list[int] = []
@@ -103,7 +98,7 @@ class _BatchGroup:
                 delete_request(self._conn, self._sets[index].request)
         new = list(chain.from_iterable(self._sets[index].jobs for index in kept))
         whole = list(chain.from_iterable(rows[index] for index in kept))
-        insert_related_rows(self._conn, self._statements, new, whole)
+        insert_related_rows(self._tx, new, whole)
         entries = list(chain.from_iterable(self._sets[index].audit for index in kept))
         write_audit(self._conn, self._statements, entries)
 

@@ -76,6 +76,7 @@ from tocsin.store.sql.signals import (
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.sweep import is_job_failing, report_pause_by_rule
 from tocsin.store.sql.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.waiting import cancel_waiting_executions, revise_waiting_executions
 
 # Prebuilt: building these statements takes longer than running them.
@@ -119,7 +120,8 @@ class SqlJobs(StoreBase, JobStore):
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
     ) -> IdempotentRequest | None:
-        def work(conn: Connection) -> IdempotentRequest | None:
+        def work(tx: Transaction) -> IdempotentRequest | None:
+            conn = tx.conn
             taken = find_duplicate_request(conn, request)
             if taken is not None:
                 return taken
@@ -135,11 +137,11 @@ class SqlJobs(StoreBase, JobStore):
             if not self._statements.insert_jobs(conn, rows):
                 reject_taken_names(conn, jobs)
                 raise Conflict("a job with one of these ids exists already")
-            insert_related_rows(conn, self._statements, jobs, rows)
+            insert_related_rows(tx, jobs, rows)
             write_audit(conn, self._statements, audit)
             return None
 
-        taken = await self._db.write(work)
+        taken = await self._write(work)
         if taken is None:
             self._cache.put(_jobs_due_soon(jobs))
         return taken
@@ -150,9 +152,7 @@ class SqlJobs(StoreBase, JobStore):
     ) -> Sequence[CreateOutcome]:
         if len(sets) > 1:
             try:
-                outcomes = await self._db.write(
-                    lambda conn: create_job_batches(conn, self._statements, sets, limits=limits)
-                )
+                outcomes = await self._write(lambda tx: create_job_batches(tx, sets, limits=limits))
             except Exception as error:
                 if _is_store_failure(error):
                     raise
@@ -215,7 +215,7 @@ class SqlJobs(StoreBase, JobStore):
 
     def _change_job(
         self,
-        conn: Connection,
+        tx: Transaction,
         job: Job,
         *,
         if_version: int,
@@ -228,6 +228,7 @@ class SqlJobs(StoreBase, JobStore):
         now: Millis,
         audit: Sequence[AuditEntry] = (),
     ) -> Sequence[Execution] | None:
+        conn = tx.conn
         if not is_id(job.id):
             return None
         # Lock the timer before the job, in the same order as claims.
@@ -277,9 +278,9 @@ class SqlJobs(StoreBase, JobStore):
         if closing:
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
-        record_outcomes(conn, self._statements, ended)
-        self._signal_job_change(conn, job, status, now, audit)
-        note_job_change(conn, job, old.name, old.spec, now)
+        record_outcomes(tx, ended)
+        self._signal_job_change(tx, job, status, now, audit)
+        note_job_change(tx, job, old.name, old.spec, now)
         # Last: counter rows are contended, so their holder must not wait for other locks.
         self._statements.add_to_counters(conn, changes)
         write_audit(conn, self._statements, audit)
@@ -288,7 +289,7 @@ class SqlJobs(StoreBase, JobStore):
     change_job = write_transaction(_change_job)
 
     def _signal_job_change(
-        self, conn: Connection, job: Job, was: JobStatus, now: Millis, audit: Sequence[AuditEntry]
+        self, tx: Transaction, job: Job, was: JobStatus, now: Millis, audit: Sequence[AuditEntry]
     ) -> None:
         """Update alerts after a job is edited, paused, cancelled or deleted.
 
@@ -297,19 +298,19 @@ class SqlJobs(StoreBase, JobStore):
         """
         sign = _SET_ASIDE.get(job.status)
         if sign is None or job.status is was or (was is JobStatus.RETIRED and job.is_paused):
-            is_down = request_subject_review(conn, job.id)
+            is_down = request_subject_review(tx, job.id)
             resumed = is_down and was is JobStatus.PAUSED and not job.is_paused
             if resumed:
-                request_checks(conn, [job.id], now)  # It may have succeeded during the pause.
-            if resumed or (not is_down and is_job_failing(conn, job.id)):
-                request_full_sweep(conn, now)  # Another rule may apply to it now.
+                request_checks(tx.conn, [job.id], now)  # It may have succeeded during the pause.
+            if resumed or (not is_down and is_job_failing(tx.conn, job.id)):
+                request_full_sweep(tx, now)  # Another rule may apply to it now.
             return
         rule = next(filter(None, (pausing_rule(entry.actor) for entry in audit)), None)
         if rule is not None:
-            report_pause_by_rule(conn, job.id, rule, now)
-        clear_deadlines(conn, [job.id])
-        if rule is None and find_alerting_subjects(conn, [job.id]):
-            add_signals(conn, [Signal(kind=SubjectKind.JOB, id=job.id, sign=sign, at=now)])
+            report_pause_by_rule(tx, job.id, rule, now)
+        clear_deadlines(tx.conn, [job.id])
+        if rule is None and find_alerting_subjects(tx.conn, [job.id]):
+            add_signals(tx, [Signal(kind=SubjectKind.JOB, id=job.id, sign=sign, at=now)])
 
     @override
     async def rewind(
@@ -320,21 +321,21 @@ class SqlJobs(StoreBase, JobStore):
             lambda conn: find_future_rows(conn, now=now, after=after, limit=limit)
         )
 
-        def work(conn: Connection) -> list[str]:
+        def work(tx: Transaction) -> list[str]:
             if after is None:
-                reset_future_timestamps(conn, self._statements, now)
+                reset_future_timestamps(tx.conn, self._statements, now)
 
             def change(job: Job, if_version: int, timer: Timer | None) -> None:
                 self._change_job(
-                    conn, job, if_version=if_version, timer=timer, limits=NO_STORAGE_LIMITS, now=now
+                    tx, job, if_version=if_version, timer=timer, limits=NO_STORAGE_LIMITS, now=now
                 )
 
             transaction = RewindTransaction(
-                conn, self._statements, self._cache, decide=decide, change=change
+                tx.conn, self._statements, self._cache, decide=decide, change=change
             )
             return transaction.run(future)
 
-        return RewindResult(jobs=await self._db.write(work), next=future.next)
+        return RewindResult(jobs=await self._write(work), next=future.next)
 
     @override
     @read_transaction

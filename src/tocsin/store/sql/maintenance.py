@@ -34,6 +34,7 @@ from tocsin.store.sql.stats import (
 )
 from tocsin.store.sql.success_gaps import find_gap, list_gap_candidates, store_gap
 from tocsin.store.sql.tables import CLAIMED, LIVE
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upcoming import (
     UPCOMING,
     has_several_nodes,
@@ -51,8 +52,8 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
 
     @override
     @engine_transaction
-    def ping(self, conn: Connection) -> None:
-        self._statements.add_to_counters(conn, {PING: 1})
+    def ping(self, tx: Transaction) -> None:
+        self._statements.add_to_counters(tx.conn, {PING: 1})
 
     pending_work = read_method(load_pending_work)
 
@@ -95,31 +96,29 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
 
     @override
     @write_transaction
-    def set_metadata(
-        self, conn: Connection, name: str, value: str, *, if_value: str | None
-    ) -> bool:
-        return set_metadata(conn, name, value, if_value=if_value)
+    def set_metadata(self, tx: Transaction, name: str, value: str, *, if_value: str | None) -> bool:
+        return set_metadata(tx.conn, name, value, if_value=if_value)
 
     @override
     @write_transaction
     def replan_timers(
         self,
-        conn: Connection,
+        tx: Transaction,
         moves: Sequence[tuple[Timer, Millis]],
         *,
         key: str,
         value: str,
         if_value: str | None,
     ) -> bool:
-        done = set_metadata(conn, key, value, if_value=if_value)
+        done = set_metadata(tx.conn, key, value, if_value=if_value)
         if done and moves:
-            self._statements.move_timers(conn, moves)
+            self._statements.move_timers(tx.conn, moves)
         return done
 
     @override
     @write_transaction
-    def delete_history(self, conn: Connection, *, before: Millis, limit: int) -> int:
-        return delete_history(conn, before=before, limit=limit)
+    def delete_history(self, tx: Transaction, *, before: Millis, limit: int) -> int:
+        return delete_history(tx.conn, before=before, limit=limit)
 
     @override
     async def trim_job_histories(

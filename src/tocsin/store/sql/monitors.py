@@ -32,7 +32,7 @@ from tocsin.store.sql.base import (
     write_transaction,
 )
 from tocsin.store.sql.calendar_copies import require_current_calendar, require_current_calendars
-from tocsin.store.sql.dependency_work import dependency_work, note_monitor_change, note_report
+from tocsin.store.sql.dependency_work import note_monitor_change, note_report
 from tocsin.store.sql.ids import CHUNK, is_id
 from tocsin.store.sql.metadata_keys import swap_metadata
 from tocsin.store.sql.monitor_definitions import write_monitor
@@ -71,6 +71,7 @@ from tocsin.store.sql.signals import (
     request_full_sweep,
     request_subject_review,
 )
+from tocsin.store.sql.transaction import Transaction
 
 # Prebuilt: building these statements takes longer than running them.
 FIND_MONITORS = select(monitors, watches.c.reports, watches.c.data).join_from(
@@ -95,12 +96,13 @@ class SqlMonitors(StoreBase, MonitorStore):
     @write_transaction
     def add_monitor(
         self,
-        conn: Connection,
+        tx: Transaction,
         current: MonitorWithState,
         *,
         limit: int,
         audit: Sequence[AuditEntry] = (),
     ) -> None:
+        conn = tx.conn
         count = conn.scalar(select(func.count()).select_from(monitors)) or 0
         require_monitor_capacity(count, limit)
         if schedule := current.monitor.spec.schedule:
@@ -164,11 +166,11 @@ class SqlMonitors(StoreBase, MonitorStore):
     @override
     @write_transaction
     def change_monitor(
-        self, conn: Connection, monitor_id: str, change: MonitorEditor
+        self, tx: Transaction, monitor_id: str, change: MonitorEditor
     ) -> MonitorWithState | None:
         if not is_id(monitor_id):
             return None
-        row = conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first()
+        row = tx.conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first()
         if row is None:
             return None
         before = decode_monitor(row)
@@ -176,32 +178,35 @@ class SqlMonitors(StoreBase, MonitorStore):
         if changed is None:
             return before
         if changed.monitor != before.monitor:
-            require_current_calendar(conn, row.namespace, changed.monitor.spec.schedule, row.spec)
-            write_monitor(conn, changed.monitor, new=False)
-        if not request_subject_review(conn, monitor_id) and changed.step.state.alerting:
+            require_current_calendar(
+                tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec
+            )
+            write_monitor(tx.conn, changed.monitor, new=False)
+        if not request_subject_review(tx, monitor_id) and changed.step.state.alerting:
             # Another rule may apply now, or the deadline after a manual close may have moved.
-            request_full_sweep(conn, changed.monitor.updated_at)
-        save_monitor_updates(conn, [(changed.monitor, before.state, changed.step)])
-        note_monitor_change(conn, before, changed.monitor, changed.step.state)
-        write_audit(conn, self._statements, changed.audit)
+            request_full_sweep(tx, changed.monitor.updated_at)
+        save_monitor_updates(tx, [(changed.monitor, before.state, changed.step)])
+        note_monitor_change(tx, before, changed.monitor, changed.step.state)
+        write_audit(tx.conn, self._statements, changed.audit)
         return replace(before, monitor=changed.monitor, state=changed.step.state)
 
     @override
     @write_transaction
     def delete_monitor(
         self,
-        conn: Connection,
+        tx: Transaction,
         monitor_id: str,
         *,
         now: Millis,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
+        conn = tx.conn
         if not is_id(monitor_id):
             return False
         # Lock `watches` first, like all other writers.
         if (row := conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first()) is None:
             return False
-        dependency_work(conn, now).deleted[monitor_id] = row.name
+        tx.dependency_work(now).deleted[monitor_id] = row.name
         archive_monitor(conn, monitor_id, now)
         conn.execute(delete(watches).where(watches.c.monitor_id == monitor_id))
         conn.execute(delete(monitors).where(monitors.c.id == monitor_id))
@@ -211,15 +216,16 @@ class SqlMonitors(StoreBase, MonitorStore):
             deleted = Signal(
                 kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now
             )
-            add_signals(conn, [deleted])
+            add_signals(tx, [deleted])
         write_audit(conn, self._statements, audit)
         return True
 
     @override
     @write_transaction
     def ingest_reports(
-        self, conn: Connection, reports: Sequence[tuple[str, Report]], ingest: ReportHandler
+        self, tx: Transaction, reports: Sequence[tuple[str, Report]], ingest: ReportHandler
     ) -> Sequence[MonitorWithState | StoreCorrupt | None]:
+        conn = tx.conn
         ids = sorted({monitor_id for monitor_id, _ in reports if is_id(monitor_id)})
         by_id: dict[str, MonitorWithState | StoreCorrupt] = {}
         counts: dict[str, int] = {}
@@ -244,7 +250,7 @@ class SqlMonitors(StoreBase, MonitorStore):
                 stored.append((monitor_id, step.report or report))
                 if monitor_id in parents:
                     note_report(
-                        conn, current.monitor, current.state, step.state, step.report or report
+                        tx, current.monitor, current.state, step.state, step.report or report
                     )
                 if step.transitions or step.signals:
                     steps.append((current.monitor, current.state, step))
@@ -269,31 +275,31 @@ class SqlMonitors(StoreBase, MonitorStore):
                 conn.execute(_UPDATE_STATE, {"key": key, "reports": total})
         if rows:
             self._statements.update_monitor_states(conn, rows)
-        _record_transitions(conn, steps, reports[-1][1].at if reports else 0)
+        _record_transitions(tx, steps, reports[-1][1].at if reports else 0)
         return results
 
     @override
     @engine_transaction
     def check_monitors(
-        self, conn: Connection, check: DeadlineChecker, *, now: Millis, limit: int = 500
+        self, tx: Transaction, check: DeadlineChecker, *, now: Millis, limit: int = 500
     ) -> tuple[int, Millis | None]:
-        rows = conn.execute(_DUE, {"now": now, "limit": limit}).all()
+        rows = tx.conn.execute(_DUE, {"now": now, "limit": limit}).all()
         steps = []
         if rows:
-            downtime = load_outages(conn)
+            downtime = load_outages(tx.conn)
             for row in rows:
                 current = try_decode_monitor(row)
                 if isinstance(current, StoreCorrupt):
-                    conn.execute(_UPDATE_STATE, {"key": row.id, "look_at": now + MINUTE})
+                    tx.conn.execute(_UPDATE_STATE, {"key": row.id, "look_at": now + MINUTE})
                     continue
                 step = check(current.monitor, current.state, now, downtime)
                 if current.state.health is Health.PAUSED:
-                    note_monitor_change(conn, current, current.monitor, step.state)
+                    note_monitor_change(tx, current, current.monitor, step.state)
                 steps.append((current.monitor, current.state, step))
-            save_monitor_updates(conn, steps, now)
+            save_monitor_updates(tx, steps, now)
         if len(rows) == limit:
             return len(rows), now
-        return len(rows), conn.execute(_NEXT).scalar()
+        return len(rows), tx.conn.execute(_NEXT).scalar()
 
     @override
     @read_transaction
@@ -305,19 +311,19 @@ class SqlMonitors(StoreBase, MonitorStore):
     @write_transaction
     def rewind_monitors(
         self,
-        conn: Connection,
+        tx: Transaction,
         change: Callable[[Monitor, MonitorState, Millis], MonitorUpdate | None],
         *,
         after: str | None,
         now: Millis,
     ) -> str | None:
         if after is None:
-            conn.execute(delete(outages).where(outages.c.ended_at > now))
+            tx.conn.execute(delete(outages).where(outages.c.ended_at > now))
         page = _LOCKED.order_by(monitors.c.id).limit(CHUNK)
         if after is not None:
             page = page.where(monitors.c.id > after)
-        rows = conn.execute(page).all()
-        delete_future_transitions(conn, [row.id for row in rows], now)
+        rows = tx.conn.execute(page).all()
+        delete_future_transitions(tx.conn, [row.id for row in rows], now)
         steps = []
         for row in rows:
             current = try_decode_monitor(row)
@@ -326,18 +332,18 @@ class SqlMonitors(StoreBase, MonitorStore):
             step = change(current.monitor, current.state, now)
             if step is not None:
                 steps.append((current.monitor, current.state, step))
-        save_monitor_updates(conn, steps, now)
+        save_monitor_updates(tx, steps, now)
         return rows[-1].id if len(rows) == CHUNK else None
 
     @override
     @engine_transaction
-    def record_availability(self, conn: Connection, now: Millis, *, gap: Millis) -> Outage | None:
-        last = swap_metadata(conn, LAST_AVAILABLE_AT, str(now))
+    def record_availability(self, tx: Transaction, now: Millis, *, gap: Millis) -> Outage | None:
+        last = swap_metadata(tx.conn, LAST_AVAILABLE_AT, str(now))
         if last is None or not last.isdecimal() or now - int(last) <= gap:
             return None
         found = Outage(start=int(last), end=now)
-        conn.execute(outages.insert(), {"started_at": found.start, "ended_at": found.end})
-        conn.execute(delete(outages).where(outages.c.ended_at < now - 400 * DAY))
+        tx.conn.execute(outages.insert(), {"started_at": found.start, "ended_at": found.end})
+        tx.conn.execute(delete(outages).where(outages.c.ended_at < now - 400 * DAY))
         return found
 
     @override
@@ -352,17 +358,17 @@ class SqlMonitors(StoreBase, MonitorStore):
     @override
     @write_transaction
     def purge_reports(
-        self, conn: Connection, *, after: str | None, now: Millis, keep: Millis, limit: int = 1_000
+        self, tx: Transaction, *, after: str | None, now: Millis, keep: Millis, limit: int = 1_000
     ) -> str | None:
         page = select(monitors.c.id, monitors.c.spec).order_by(monitors.c.id).limit(limit)
         if after is not None:
             page = page.where(monitors.c.id > after)
-        rows = conn.execute(page).all()
+        rows = tx.conn.execute(page).all()
         by_retention: dict[Millis, list[str]] = {}
         for row in rows:
             by_retention.setdefault(parse_monitor_retention(row.spec) or keep, []).append(row.id)
         for retention, ids in by_retention.items():
-            delete_history_before(conn, ids, now - retention)
+            delete_history_before(tx.conn, ids, now - retention)
         return rows[-1].id if len(rows) == limit else None
 
 
@@ -372,7 +378,7 @@ def _find_first_monitor(conn: Connection, *conditions: Any) -> MonitorWithState 
 
 
 def save_monitor_updates(
-    conn: Connection, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis = 0
+    tx: Transaction, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis = 0
 ) -> None:
     """Store each monitor's new state and health transitions, and queue the resulting alerts."""
     rows = [
@@ -381,16 +387,16 @@ def save_monitor_updates(
         if step.state is not before
     ]
     if rows:
-        conn.execute(_UPDATE_STATE, rows)
-    _record_transitions(conn, steps, now)
+        tx.conn.execute(_UPDATE_STATE, rows)
+    _record_transitions(tx, steps, now)
 
 
 def _record_transitions(
-    conn: Connection, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis
+    tx: Transaction, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis
 ) -> None:
     """Store monitors' health transitions, and queue the resulting alerts."""
-    add_transitions(conn, [(of.id, one) for of, _, step in steps for one in step.transitions])
-    add_signals(conn, [one for _, _, step in steps for one in step.signals], now=now)
+    add_transitions(tx.conn, [(of.id, one) for of, _, step in steps for one in step.transitions])
+    add_signals(tx, [one for _, _, step in steps for one in step.signals], now=now)
 
 
 def _state_row(state: MonitorState) -> dict[str, Any]:

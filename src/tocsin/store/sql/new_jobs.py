@@ -23,6 +23,7 @@ from tocsin.store.sql.rows import (
 )
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import NOT_DELETED, job_capabilities, jobs
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 _DELETE_CAPABILITY = delete(job_capabilities).filter_by(job_id=bindparam("job_id"))
@@ -31,24 +32,23 @@ SIZE = JOB_COLUMNS.index("size")
 """The index of the definition size in a job row."""
 
 
-def insert_related_rows(
-    conn: Connection, statements: Statements, new: Sequence[NewJob], rows: Sequence[Row]
-) -> None:
+def insert_related_rows(tx: Transaction, new: Sequence[NewJob], rows: Sequence[Row]) -> None:
     """Store the tags, capabilities, timers and counters of newly inserted jobs."""
+    conn = tx.conn
     require_current_calendars(conn, ((one.job.namespace, one.job.spec.schedule) for one in new))
     tags = [(tag, one.job.id) for one in new for tag in storable_job_tags(one.job.spec)]
     if tags:
-        statements.insert_tags(conn, tags)
+        tx.statements.insert_tags(conn, tags)
     created = [one.job for one in new]
     add_required_capabilities(conn, created)
-    note_new_jobs(conn, created)
+    note_new_jobs(tx, created)
     first = [timer_row(one.timer) for one in new if one.timer is not None]
     if first:
-        statements.insert_timers(conn, first)
+        tx.statements.insert_timers(conn, first)
     added = (
         (one.job.status, row[SIZE], one.job.namespace) for one, row in zip(new, rows, strict=True)
     )
-    statements.add_to_counters(conn, counters.compute_deltas((), added))
+    tx.statements.add_to_counters(conn, counters.compute_deltas((), added))
 
 
 def add_required_capabilities(conn: Connection, new: Sequence[Job]) -> None:

@@ -27,6 +27,7 @@ from tocsin.store.sql.rows import (
 )
 from tocsin.store.sql.statements import ExecutionUpdate, WriteOutcome
 from tocsin.store.sql.tables import nodes
+from tocsin.store.sql.transaction import Transaction
 
 _RENEW = update(nodes).where(nodes.c.incarnation == bindparam("key"))
 
@@ -61,8 +62,8 @@ class SqlNodes(StoreBase, NodeStore):
 
     @override
     @engine_transaction
-    def leave(self, conn: Connection, incarnation: str) -> None:
-        conn.execute(delete(nodes).where(nodes.c.incarnation == incarnation))
+    def leave(self, tx: Transaction, incarnation: str) -> None:
+        tx.conn.execute(delete(nodes).where(nodes.c.incarnation == incarnation))
 
     @override
     @read_transaction
@@ -72,10 +73,10 @@ class SqlNodes(StoreBase, NodeStore):
 
     @override
     @engine_transaction
-    def revoke_expired_leases(self, conn: Connection, *, now: Millis, by: str) -> Sequence[Node]:
-        now = self._statements.time(conn) or now
+    def revoke_expired_leases(self, tx: Transaction, *, now: Millis, by: str) -> Sequence[Node]:
+        now = self._statements.time(tx.conn) or now
         # Nodes locked by a renewal or another transaction are skipped until next time.
-        rows = conn.execute(
+        rows = tx.conn.execute(
             select(nodes)
             .where(nodes.c.lease_until < now, nodes.c.incarnation != by)
             .order_by(nodes.c.incarnation)
@@ -83,15 +84,16 @@ class SqlNodes(StoreBase, NodeStore):
         )
         lapsed = [node_from_row(row._asdict()) for row in rows]
         for node in lapsed:
-            conn.execute(delete(nodes).where(nodes.c.incarnation == node.incarnation))
-        self._statements.terminate_stalled_sessions(conn, now)
+            tx.conn.execute(delete(nodes).where(nodes.c.incarnation == node.incarnation))
+        self._statements.terminate_stalled_sessions(tx.conn, now)
         return lapsed
 
     @override
     @engine_transaction
     def rescue(
-        self, conn: Connection, *, now: Millis, decide: Rescuer, limit: int = 1_000
+        self, tx: Transaction, *, now: Millis, decide: Rescuer, limit: int = 1_000
     ) -> Sequence[Execution]:
+        conn = tx.conn
         del now  # `decide` already has the time
         rows: list[Row] = []
         for owner in list_claim_owners(conn):
@@ -116,5 +118,5 @@ class SqlNodes(StoreBase, NodeStore):
             for result, outcome in zip(results, outcomes, strict=True)
             if outcome is WriteOutcome.STORED
         ]
-        record_outcomes(conn, self._statements, [after for after in rescued if after.state.final])
+        record_outcomes(tx, [after for after in rescued if after.state.final])
         return rescued

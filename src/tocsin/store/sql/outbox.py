@@ -64,7 +64,8 @@ from tocsin.store.sql.output_messages import (
 from tocsin.store.sql.pending_work import NEXT_DUE
 from tocsin.store.sql.policies import load_policies
 from tocsin.store.sql.reliability.digests import begin_attempt, end_attempt, next_digest_message
-from tocsin.store.sql.signals import AlertWork, lock_incidents
+from tocsin.store.sql.signals import lock_incidents
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 _DUE_CHANNELS = (
@@ -110,15 +111,15 @@ class SqlOutbox(StoreBase, OutboxStore):
     @override
     @engine_transaction
     def claim_messages(
-        self, conn: Connection, lease: str, *, now: Millis, until: Millis, limit: int
+        self, tx: Transaction, lease: str, *, now: Millis, until: Millis, limit: int
     ) -> Sequence[Message]:
-        lock_incidents(conn)
-        due = conn.execute(_DUE_CHANNELS, {"now": now, "limit": limit}).all()
-        policies = load_policies(conn) if due else {}
+        lock_incidents(tx.conn)
+        due = tx.conn.execute(_DUE_CHANNELS, {"now": now, "limit": limit}).all()
+        policies = load_policies(tx.conn) if due else {}
         messages = []
         for namespace, name in due:
             queue = _ChannelQueue(
-                conn, namespace, name, policies.get(namespace, AlertPolicy()), now
+                tx.conn, namespace, name, policies.get(namespace, AlertPolicy()), now
             )
             if (message := queue.claim(lease, until)) is not None:
                 messages.append(message)
@@ -128,19 +129,19 @@ class SqlOutbox(StoreBase, OutboxStore):
 
     @override
     @engine_transaction
-    def renew_message(self, conn: Connection, message: Message, *, until: Millis) -> None:
-        if (channel := _lock_leased_channel(conn, message)) is not None:
+    def renew_message(self, tx: Transaction, message: Message, *, until: Millis) -> None:
+        if (channel := _lock_leased_channel(tx.conn, message)) is not None:
             renewed = replace(channel, blocked_until=until)
-            save_channel(conn, message.namespace, message.channel, renewed, until)
+            save_channel(tx.conn, message.namespace, message.channel, renewed, until)
             _postpone_messages(
-                conn, message.channel, [one.view.state.id for one in message.parts], until
+                tx.conn, message.channel, [one.view.state.id for one in message.parts], until
             )
 
     @override
     @engine_transaction
     def record_attempt(
         self,
-        conn: Connection,
+        tx: Transaction,
         message: Message,
         delivery: Delivery,
         *,
@@ -148,6 +149,7 @@ class SqlOutbox(StoreBase, OutboxStore):
         retry_after: Millis | None = None,
         permanent: bool = False,
     ) -> None:
+        conn = tx.conn
         channel = _lock_leased_channel(conn, message)
         now, error = delivery.at, delivery.error
         # A channel that cannot edit skips an update, which does not prove that it works.
@@ -179,7 +181,7 @@ class SqlOutbox(StoreBase, OutboxStore):
         else:
             end_attempt(conn, message.namespace, queued, now, failed=failed, permanent=permanent)
         save_channel(conn, message.namespace, message.channel, channel, now)
-        conn.info[AlertWork].wake = True
+        tx.alerts.wake = True
         parts = {part.view.state.id: part for part in message.parts}
         states, rows = load_incidents(conn, parts), lock_outbox_rows(conn, parts)
         updated = []
@@ -192,7 +194,7 @@ class SqlOutbox(StoreBase, OutboxStore):
                 continue
             due_at = now + retry_delay(part.entry.tries, permanent=permanent)
             updated.append(replace(entry, error=error, permanent_error=permanent, due_at=due_at))
-        save_incidents(conn, states, load_policies(conn), now, updated=updated)
+        save_incidents(tx, states, load_policies(conn), now, updated=updated)
 
 
 class _ChannelQueue:
@@ -318,8 +320,9 @@ def delete_channel_state(conn: Connection, namespace: str, name: str) -> None:
     conn.execute(delete(output_messages).filter_by(namespace=namespace, channel=name))
 
 
-def resend_open_incidents(conn: Connection, namespace: str, name: str, now: Millis) -> None:
+def resend_open_incidents(tx: Transaction, namespace: str, name: str, now: Millis) -> None:
     """Resend open incidents to a channel after an edit that may have changed its destination."""
+    conn = tx.conn
     channel = load_channels(conn, namespace).get(name)
     if channel is not None:
         # An attempt in progress goes to the old destination, so its result must not count.
@@ -339,7 +342,7 @@ def resend_open_incidents(conn: Connection, namespace: str, name: str, now: Mill
                 state, NotificationType.REMINDER, (entry.unconfirmed or entry).sequence + 1
             )
             updated.append(replace(entry, unconfirmed=receipt))
-    save_incidents(conn, states, load_policies(conn), now, updated=updated)
+    save_incidents(tx, states, load_policies(conn), now, updated=updated)
 
 
 def _lock_leased_channel(conn: Connection, message: Message) -> ChannelState | None:

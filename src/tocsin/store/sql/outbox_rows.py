@@ -18,7 +18,7 @@ from tocsin.store.sql.monitoring_rows import StructCodec
 from tocsin.store.sql.monitoring_tables import HAS_PENDING, channel_states, notices
 from tocsin.store.sql.reliability.tables import reliability_digests as digests
 from tocsin.store.sql.rows import sanitize_text
-from tocsin.store.sql.signals import AlertWork
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 _ENTRY = StructCodec(OutboxEntry)
@@ -122,15 +122,16 @@ def schedule_channel_check(
         conn.execute(_WAKE, {"of": namespace, "to": name, "at": max(due_at, state.blocked_until)})
 
 
-def retry_failed_messages(conn: Connection, namespace: str, name: str, now: Millis) -> None:
+def retry_failed_messages(tx: Transaction, namespace: str, name: str, now: Millis) -> None:
     """Make a channel's failed messages due now, after an edit or a successful test."""
+    conn = tx.conn
     params = {"of": namespace, "to": name, "at": now}
     has_digest = conn.execute(_RETRY_DIGESTS, params).rowcount > 0
     if (state := load_channels(conn, namespace).get(name)) is not None or has_digest:
         conn.execute(_RETRY, params)
         conn.execute(_RETRY_OUTPUT, params)
         schedule_channel_check(conn, namespace, name, state, now)
-        conn.info[AlertWork].wake = True
+        tx.alerts.wake = True
 
 
 def _latest_message_number(entry: OutboxEntry) -> int:

@@ -24,8 +24,9 @@ from tocsin.store.sql.monitoring_rows import StructCodec
 from tocsin.store.sql.outbox_rows import load_channels, schedule_channel_check
 from tocsin.store.sql.output import read_output_end
 from tocsin.store.sql.policies import load_documents
-from tocsin.store.sql.signals import AlertWork, lock_incidents
+from tocsin.store.sql.signals import lock_incidents
 from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import insert_new_rows
 
 _OUTPUT = StructCodec(RunOutput)
@@ -45,13 +46,12 @@ _DELETE = delete(output_messages).where(*_ONE)
 _UPDATE = update(output_messages).where(*_ONE)
 
 
-def queue_output_messages(
-    conn: Connection, statements: Statements, cache: JobCache, ended: Sequence[Execution]
-) -> None:
+def queue_output_messages(tx: Transaction, ended: Sequence[Execution]) -> None:
     """Queue a message for each finished execution that has output and whose job asks for it."""
+    conn = tx.conn
     by_channel: dict[tuple[str, str], list[RunOutput]] = defaultdict(list)
     now = 0
-    for execution, job in _find_notifying(conn, statements, cache, ended):
+    for execution, job in _find_notifying(conn, tx.statements, tx.cache, ended):
         target, output = job.spec.target, ""
         if target.deferral is not None:
             output = read_output_end(conn, execution.id, execution.attempts[-1].number, None)
@@ -68,7 +68,7 @@ def queue_output_messages(
             _append_messages(conn, namespace, name, messages, now)
             state = load_channels(conn, namespace).get(name)
             schedule_channel_check(conn, namespace, name, state, now)
-            conn.info[AlertWork].wake = True
+            tx.alerts.wake = True
 
 
 def _find_notifying(

@@ -33,9 +33,9 @@ from tocsin.store.sql.monitors import load_outages
 from tocsin.store.sql.outcomes import record_outcomes
 from tocsin.store.sql.parent_results import has_report_in_history, has_result
 from tocsin.store.sql.parents import ParentLinks
-from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.sweep import has_caught_up_after_outage
 from tocsin.store.sql.tables import AWAITS_PARENTS, executions, jobs
+from tocsin.store.sql.transaction import Transaction
 
 CATCH_UP_RECHECK: Millis = 5 * SECOND
 """How often a deadline is checked again while results may be delayed by an outage."""
@@ -102,20 +102,16 @@ class WaitResolver:
     """Decides about waiting executions within one transaction, and adds them to ``changes``."""
 
     def __init__(
-        self,
-        conn: Connection,
-        statements: Statements,
-        links: ParentLinks,
-        changes: DependencyChanges,
-        now: Millis,
+        self, tx: Transaction, links: ParentLinks, changes: DependencyChanges, now: Millis
     ) -> None:
-        self._conn = conn
-        self._statements = statements
+        self._tx = tx
+        self._conn = tx.conn
+        self._statements = tx.statements
         self._links = links
         self._changes = changes
         self._now = now
-        self._has_caught_up = cache(partial(has_caught_up_after_outage, conn, now))
-        self._outages = cache(partial(load_outages, conn))
+        self._has_caught_up = cache(partial(has_caught_up_after_outage, tx.conn, now))
+        self._outages = cache(partial(load_outages, tx.conn))
 
     def conclude(self, ids: Collection[str]) -> None:
         """Release or end those executions whose wait is over.
@@ -133,7 +129,7 @@ class WaitResolver:
             elif decision.outcome is not Outcome.WAIT:
                 changed.append(self._skip(run, decision))
         self._write(changed)
-        record_outcomes(self._conn, self._statements, [one for one in changed if not one.live])
+        record_outcomes(self._tx, [one for one in changed if not one.live])
 
     def update(self, ids: Collection[str]) -> None:
         """Release the executions that can start, and store what wakes the others.
@@ -273,7 +269,7 @@ class WaitResolver:
         ended = write_cancellations(
             conn, filter(is_replaceable, others), Reason.REPLACED, self._now
         )
-        record_outcomes(conn, self._statements, ended)
+        record_outcomes(self._tx, ended)
         self._changes.executions += ended
         return len(ended) < len(others) or any(one.live for one in ended)
 

@@ -34,6 +34,7 @@ from tocsin.store.sql.monitoring_tables import documents
 from tocsin.store.sql.pool_tables import pool_buckets, pool_entries, pool_states
 from tocsin.store.sql.rows import load_json
 from tocsin.store.sql.tables import LIVE, executions
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -236,10 +237,10 @@ def find_ended_entries(conn: Connection, _now: Millis) -> Sequence[str]:
     return conn.scalars(_ENDED).all()
 
 
-def delete_ended_entries(conn: Connection, ids: Sequence[str], _now: Millis) -> None:
+def delete_ended_entries(tx: Transaction, ids: Sequence[str], _now: Millis) -> None:
     """Delete the pool entries of the given executions, if these are finished."""
     ended = _ENDED.where(entry.execution_id.in_(ids)).with_for_update(skip_locked=True)
-    delete_entries(conn, conn.scalars(ended).all())
+    delete_entries(tx.conn, tx.conn.scalars(ended).all())
 
 
 def _parse_pool_name(spec: str) -> str | None:

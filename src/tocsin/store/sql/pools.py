@@ -27,6 +27,7 @@ from tocsin.store.sql.pool_entries import (
 )
 from tocsin.store.sql.pool_states import set_paused
 from tocsin.store.sql.pool_tables import pool_entries, pool_states
+from tocsin.store.sql.transaction import Transaction
 
 
 class SqlPools(StoreBase, PoolStore):
@@ -56,7 +57,7 @@ class SqlPools(StoreBase, PoolStore):
     @write_transaction
     def set_pool_paused(
         self,
-        conn: Connection,
+        tx: Transaction,
         namespace: str,
         name: str,
         *,
@@ -64,14 +65,14 @@ class SqlPools(StoreBase, PoolStore):
         now: Millis,
         audit: Sequence[AuditEntry] = (),
     ) -> None:
-        if set_paused(conn, (namespace, name), paused=paused, now=now):
-            write_audit(conn, self._statements, audit)
+        if set_paused(tx.conn, (namespace, name), paused=paused, now=now):
+            write_audit(tx.conn, self._statements, audit)
 
     @override
     @write_transaction
     def purge_pool(
         self,
-        conn: Connection,
+        tx: Transaction,
         namespace: str,
         name: str,
         *,
@@ -79,10 +80,10 @@ class SqlPools(StoreBase, PoolStore):
         now: Millis,
         audit: Sequence[AuditEntry] = (),
     ) -> Sequence[Execution]:
-        purged = purge_waiters(conn, (namespace, name), since, now)
+        purged = purge_waiters(tx.conn, (namespace, name), since, now)
         if purged:
-            record_outcomes(conn, self._statements, purged)
-            write_audit(conn, self._statements, [one.with_count(len(purged)) for one in audit])
+            record_outcomes(tx, purged)
+            write_audit(tx.conn, self._statements, [one.with_count(len(purged)) for one in audit])
         return purged
 
     @override

@@ -32,6 +32,7 @@ from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.signals import add_signals
 from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import FAILING, LIVE, UNSUCCESSFUL, executions, health, timers
+from tocsin.store.sql.transaction import Transaction
 
 _row = executions.c
 _IDS: Any = bindparam("ids", expanding=True)
@@ -137,9 +138,7 @@ def find_still_overdue(
     return found
 
 
-def end_alerts_of_waits(
-    conn: Connection, statements: Statements, runs: Sequence[Execution]
-) -> None:
+def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
     """End the alerts of jobs whose waiting runs have ended because they were unnecessary.
 
     A standby may never run again, so its original's run makes up for its misses, though not for a
@@ -148,18 +147,18 @@ def end_alerts_of_waits(
     scheduled = [one for one in runs if one.trigger is TriggerKind.SCHEDULE]
     standbys = {one.job_id: one for one in scheduled if one.reason is Reason.NOT_NEEDED}
     removed = {one.id: one for one in scheduled if one.reason is Reason.CHANGED}
-    behind = settle_lost_periods(conn, standbys, check_again=False)
+    behind = settle_lost_periods(tx.conn, standbys, check_again=False)
     signals = {}
     for part in sorted_chunks({one.job_id for one in scheduled} - behind):
-        for subject in SUBJECT.load_readable(conn.scalars(_DOWN, {"ids": part})):
+        for subject in SUBJECT.load_readable(tx.conn.scalars(_DOWN, {"ids": part})):
             if subject.id in standbys and subject.trouble in {Trouble.MISSED, Trouble.LATE}:
                 signals[subject.id] = recovery_signal(standbys[subject.id])
             elif subject.execution_id in removed and subject.trouble is Trouble.LATE:
                 signal = recovery_signal(removed[subject.execution_id])
                 signals[subject.id] = replace(signal, sign=SignalKind.SET_ASIDE)
     now = max(one.finished_at or 0 for one in runs)
-    overdue = find_still_overdue(conn, statements, signals, now, any_job=False)
-    add_signals(conn, [signals[key] for key in sorted(signals.keys() - overdue)])
+    overdue = find_still_overdue(tx.conn, tx.statements, signals, now, any_job=False)
+    add_signals(tx, [signals[key] for key in sorted(signals.keys() - overdue)])
 
 
 def _load_other_losses(conn: Connection, result: Execution, lost: LostPeriods) -> list[Execution]:

@@ -14,7 +14,6 @@ from tocsin.domain.alerts.subjects import refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.sql.alert_inputs import load_subjects
 from tocsin.store.sql.incidents import save_incidents, save_memberships
-from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.monitoring_rows import INCIDENT, SUBJECT
 from tocsin.store.sql.monitoring_tables import (
     CHECK_SCHEDULED,
@@ -23,7 +22,7 @@ from tocsin.store.sql.monitoring_tables import (
     incidents,
 )
 from tocsin.store.sql.policies import load_policies
-from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.transaction import Transaction
 
 BATCH = 200
 """Incidents per transaction."""
@@ -39,17 +38,18 @@ _DOWN = select(incident_subjects.c.incident_id, incident_subjects.c.data).where(
 )
 
 
-def review_due_incidents(
-    conn: Connection, statements: Statements, cache: JobCache, now: Millis
-) -> bool:
+def review_due_incidents(tx: Transaction, now: Millis) -> bool:
     """Re-evaluate a batch of incidents that are due for a check; return whether more may remain."""
+    conn = tx.conn
     states, more = _load_due_incidents(conn, now)
     if not states:
         return more
     down: dict[str, list[Subject]] = defaultdict(list)
     for incident_id, data in conn.execute(_DOWN, {"ids": [state.id for state in states]}):
         down[incident_id] += SUBJECT.load_readable([data])
-    infos = load_subjects(conn, statements, cache, [one for part in down.values() for one in part])
+    infos = load_subjects(
+        conn, tx.statements, tx.cache, [one for part in down.values() for one in part]
+    )
     policies = load_policies(conn)
     reviewed, edited = [], []
     for state in states:
@@ -65,7 +65,7 @@ def review_due_incidents(
         after = review_incident(state, alerts, now) if state.open else state
         reviewed.append(replace(after, revision=after.revision + resumed))
     save_memberships(conn, edited)
-    save_incidents(conn, reviewed, policies, now, reviewed=True)
+    save_incidents(tx, reviewed, policies, now, reviewed=True)
     return more
 
 

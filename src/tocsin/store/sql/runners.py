@@ -21,6 +21,7 @@ from tocsin.store.sql.base import read_transaction, write_transaction
 from tocsin.store.sql.jobs import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.rows import dump_json, load_json, sanitize_text
 from tocsin.store.sql.tables import runners
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import insert_if_new
 
 _BY_KEYS = select(runners).where(runners.c.key_hash.in_(bindparam("key_hashes", expanding=True)))
@@ -54,18 +55,18 @@ class SqlRunners(SqlJobs, RunnerStore):
     @override
     @write_transaction
     def add_runner(
-        self, conn: Connection, runner: Runner, *, audit: Sequence[AuditEntry] = ()
+        self, tx: Transaction, runner: Runner, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
-        added = _insert_runner(conn, runner)
+        added = _insert_runner(tx.conn, runner)
         if added:
-            write_audit(conn, self._statements, audit)
+            write_audit(tx.conn, self._statements, audit)
         return added
 
     @override
     @write_transaction
     def ensure_runner(
         self,
-        conn: Connection,
+        tx: Transaction,
         *,
         namespace: str,
         name: str,
@@ -76,8 +77,8 @@ class SqlRunners(SqlJobs, RunnerStore):
         runner = Runner(
             namespace=namespace, name=name, labels=tuple(labels), key_hash=key_hash, created_at=now
         )
-        if not _insert_runner(conn, runner):
-            conn.execute(
+        if not _insert_runner(tx.conn, runner):
+            tx.conn.execute(
                 update(runners).where(_has_name(namespace, name)).values(key_hash=key_hash)
             )
 
@@ -85,7 +86,7 @@ class SqlRunners(SqlJobs, RunnerStore):
     @write_transaction
     def change_runner(
         self,
-        conn: Connection,
+        tx: Transaction,
         namespace: str,
         name: str,
         *,
@@ -103,17 +104,17 @@ class SqlRunners(SqlJobs, RunnerStore):
             change = change.values(allow_schedules=allow_schedules)
         if if_revision is not None:
             change = change.where(runners.c.revision == if_revision)
-        row = conn.execute(change.returning(runners)).first()
+        row = tx.conn.execute(change.returning(runners)).first()
         if row is None:
             return None
-        write_audit(conn, self._statements, audit)
+        write_audit(tx.conn, self._statements, audit)
         return _runner_from_row(row)
 
     @override
     @write_transaction
     def set_runner_drained(
         self,
-        conn: Connection,
+        tx: Transaction,
         namespace: str,
         name: str,
         at: Millis | None,
@@ -121,29 +122,29 @@ class SqlRunners(SqlJobs, RunnerStore):
         audit: Sequence[AuditEntry] = (),
     ) -> Runner | None:
         change = update(runners).where(_has_name(namespace, name)).values(drained_at=at)
-        row = conn.execute(change.returning(runners)).first()
+        row = tx.conn.execute(change.returning(runners)).first()
         if row is None:
             return None
-        write_audit(conn, self._statements, audit)
+        write_audit(tx.conn, self._statements, audit)
         return _runner_from_row(row)
 
     @override
     @write_transaction
     def delete_runner(
         self,
-        conn: Connection,
+        tx: Transaction,
         namespace: str,
         name: str,
         *,
         deletions: Sequence[JobChange] = (),
         audit: Sequence[AuditEntry] = (),
     ) -> Mapping[str, Sequence[Execution]]:
-        found = conn.execute(delete(runners).where(_has_name(namespace, name))).rowcount == 1
+        found = tx.conn.execute(delete(runners).where(_has_name(namespace, name))).rowcount == 1
         ended = {}
         for change in sorted(deletions, key=lambda change: change.job.id):
             job = change.job
             executions = self._change_job(
-                conn,
+                tx,
                 job,
                 if_version=job.version - 1,
                 timer=None,
@@ -156,15 +157,15 @@ class SqlRunners(SqlJobs, RunnerStore):
                 raise Conflict(f"job {job.name!r} has just changed; try again", code="contended")
             ended[job.id] = executions
         if found or ended:
-            write_audit(conn, self._statements, audit)
+            write_audit(tx.conn, self._statements, audit)
         return ended
 
     @override
     @write_transaction
     def admit_runner(
-        self, conn: Connection, key_hash: str, host: RunnerHost, now: Millis
+        self, tx: Transaction, key_hash: str, host: RunnerHost, now: Millis
     ) -> Runner | None:
-        runner = load_runners(conn, [key_hash], lock=True).get(key_hash)
+        runner = load_runners(tx.conn, [key_hash], lock=True).get(key_hash)
         if runner is None:
             return None
         runner = replace(runner, instances=admit_instance(runner, host, now))
@@ -172,25 +173,25 @@ class SqlRunners(SqlJobs, RunnerStore):
             runner = replace(runner, host=host, last_seen_at=now)
         row = _runner_row(runner)
         values = {name: row[name] for name in ("instances", "host", "last_seen_at")}
-        conn.execute(update(runners).where(runners.c.key_hash == key_hash).values(values))
+        tx.conn.execute(update(runners).where(runners.c.key_hash == key_hash).values(values))
         return runner
 
     @override
     @write_transaction
     def mark_runner_seen(
-        self, conn: Connection, key_hash: str, now: Millis, *, host: RunnerHost
+        self, tx: Transaction, key_hash: str, now: Millis, *, host: RunnerHost
     ) -> None:
         change = update(runners).where(runners.c.key_hash == key_hash)
-        conn.execute(change.values(last_seen_at=now, host=dump_json(to_builtins(host))))
+        tx.conn.execute(change.values(last_seen_at=now, host=dump_json(to_builtins(host))))
 
     @override
     @write_transaction
-    def record_polls(self, conn: Connection, polled_at: Mapping[str, Millis], now: Millis) -> None:
+    def record_polls(self, tx: Transaction, polled_at: Mapping[str, Millis], now: Millis) -> None:
         # Another node may have stored a later poll meanwhile. A clock may have been set back.
         is_later = runners.c.last_seen_at.between(bindparam("at"), now + OFFLINE_AFTER)
         change = update(runners).where(runners.c.key_hash == bindparam("key"), ~is_later)
         polls = [{"key": key, "at": at} for key, at in sorted(polled_at.items())]
-        conn.execute(change.values(last_seen_at=bindparam("at")), polls)
+        tx.conn.execute(change.values(last_seen_at=bindparam("at")), polls)
 
 
 def load_namespace_runners(conn: Connection, namespace: str) -> list[Runner]:

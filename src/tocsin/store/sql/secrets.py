@@ -13,6 +13,7 @@ from tocsin.store.sql.rows import sanitize_text
 from tocsin.store.sql.tables import (
     secrets,
 )
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import put_if_version
 
 _MARK = select(
@@ -41,25 +42,25 @@ class SqlSecrets(StoreBase, SecretStore):
     @write_transaction
     def put_secret(
         self,
-        conn: Connection,
+        tx: Transaction,
         secret: StoredSecret,
         *,
         if_version: int | None,
         audit: Sequence[AuditEntry] = (),
     ) -> bool:
         row = {column.name: getattr(secret, column.name) for column in secrets.columns}
-        stored = put_if_version(conn, secrets, row, if_version)
+        stored = put_if_version(tx.conn, secrets, row, if_version)
         if stored:
-            write_audit(conn, self._statements, audit)
+            write_audit(tx.conn, self._statements, audit)
         return stored
 
     @override
     @write_transaction
     def delete_secret(
-        self, conn: Connection, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
+        self, tx: Transaction, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
     ) -> bool:
         key = {"namespace": sanitize_text(namespace), "name": sanitize_text(name)}
-        found = conn.execute(delete(secrets).filter_by(**key)).rowcount == 1
+        found = tx.conn.execute(delete(secrets).filter_by(**key)).rowcount == 1
         if found:
-            write_audit(conn, self._statements, audit)
+            write_audit(tx.conn, self._statements, audit)
         return found

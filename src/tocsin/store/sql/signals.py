@@ -5,15 +5,12 @@ alert rules.
 """
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from sqlalchemy import Connection, bindparam, delete, exists, func, literal_column, select, text
 
 from tocsin.domain.alerts.grouping import JobPauseRequest
-from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.dependency_tables import job_parents
 from tocsin.store.sql.id_lists import in_ids
@@ -22,6 +19,7 @@ from tocsin.store.sql.metadata_keys import lock_metadata
 from tocsin.store.sql.monitoring_rows import SIGNAL, Codec
 from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects, job_deadlines, signals
 from tocsin.store.sql.tables import FAILING, health
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import insert_new_rows
 
 LAST_INCIDENT = "last_incident"
@@ -68,29 +66,13 @@ _TAKE = (
 )
 
 
-@dataclass(slots=True)
-class AlertWork:
-    """The health changes and incident reviews that a transaction must process before it commits."""
-
-    signals: list[Signal] = field(default_factory=list)
-    now: Millis = 0
-    ended: list[Execution] = field(default_factory=list)
-    """The executions whose output may have to be sent to a channel."""
-    reviews: set[str] = field(default_factory=set)
-    """The incidents of subjects that were edited."""
-    sweep_at: Millis = FOREVER
-    """When a full sweep is needed."""
-    wake: bool = False
-    """Whether the engine has something to send, review or pause after the commit."""
-
-
 class AnyTrouble(NamedTuple):
     """Whether any subject is down, and any job has a deadline row, is failing, or has parents."""
 
-    down: bool
-    deadlines: bool
-    failing: bool
-    parents: bool
+    down: bool = False
+    deadlines: bool = False
+    failing: bool = False
+    parents: bool = False
 
 
 def lock_incidents(conn: Connection) -> int:
@@ -101,27 +83,27 @@ def lock_incidents(conn: Connection) -> int:
     return int(lock_metadata(conn, LAST_INCIDENT, "0"))
 
 
-def add_signals(conn: Connection, found: Sequence[Signal], *, now: Millis = 0) -> None:
+def add_signals(tx: Transaction, found: Sequence[Signal], *, now: Millis = 0) -> None:
     """Queue job or monitor health changes, to be turned into incidents before the commit.
 
     Pass ``now`` if the changes happened before the current time.
     """
     if found:
-        work: AlertWork = conn.info[AlertWork]
+        work = tx.alerts
         work.signals += found
         work.now = max(work.now, now, *(one.at for one in found))
 
 
-def request_subject_review(conn: Connection, subject_id: str) -> bool:
+def request_subject_review(tx: Transaction, subject_id: str) -> bool:
     """Have the open incident of an edited job or monitor re-evaluated; ``False`` if none."""
-    found = conn.scalars(_INCIDENT_OF, {"of": subject_id}).all()
-    conn.info[AlertWork].reviews.update(found)
+    found = tx.conn.scalars(_INCIDENT_OF, {"of": subject_id}).all()
+    tx.alerts.reviews.update(found)
     return bool(found)
 
 
-def request_full_sweep(conn: Connection, at: Millis) -> None:
+def request_full_sweep(tx: Transaction, at: Millis) -> None:
     """Schedule a scan for jobs and monitors that are down without an incident, on any node."""
-    work: AlertWork = conn.info[AlertWork]
+    work = tx.alerts
     work.sweep_at = min(work.sweep_at, at)
 
 
@@ -178,15 +160,15 @@ def pop_deferred_signals(conn: Connection, ids: Sequence[str]) -> list[Signal]:
     return SIGNAL.load_readable(data for _, data in sorted(rows))
 
 
-def store_pause_requests(conn: Connection, pauses: Collection[JobPauseRequest]) -> None:
+def store_pause_requests(tx: Transaction, pauses: Collection[JobPauseRequest]) -> None:
     """Store alert rules' requests to pause jobs, at most one per job."""
     if pauses:
         rows = [
             {"at": 0, "subject_id": one.job_id, "sign": _PAUSING, "data": _PAUSE.dump(one)}
             for one in pauses
         ]
-        insert_new_rows(conn, signals, rows)
-        conn.info[AlertWork].wake = True
+        insert_new_rows(tx.conn, signals, rows)
+        tx.alerts.wake = True
 
 
 def next_pause_requests(conn: Connection, done: Sequence[str]) -> list[JobPauseRequest]:

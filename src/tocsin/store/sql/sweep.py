@@ -34,7 +34,6 @@ from tocsin.store.sql.dependency_tables import parent_waits
 from tocsin.store.sql.ids import sorted_chunks
 from tocsin.store.sql.incidents import request_review
 from tocsin.store.sql.job_activity import load_activities, load_recent_executions
-from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.job_deadlines import clear_deadlines, request_checks, update_deadline
 from tocsin.store.sql.json_fields import json_equals, json_has_array
 from tocsin.store.sql.metadata_keys import get_metadata
@@ -63,8 +62,8 @@ from tocsin.store.sql.signals import (
     lock_incidents,
     request_full_sweep,
 )
-from tocsin.store.sql.statements import Statements
 from tocsin.store.sql.tables import FAILING, LIVE, PAST_PARENTS, executions, health, jobs, timers
+from tocsin.store.sql.transaction import Transaction
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -209,15 +208,15 @@ def _late_jobs(conn: Connection, now: Millis) -> list[str]:
     return found
 
 
-def check_stalled_jobs(
-    conn: Connection, ids: Sequence[str], now: Millis, *, statements: Statements, cache: JobCache
-) -> None:
+def check_stalled_jobs(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     """Check jobs now, and again whenever one of their runs may be overdue."""
     # Locked, so that a concurrent pause sees the alert and ends it.
     active = select(jobs.c.id).where(jobs.c.id.in_(ids), _IS_ACTIVE)
-    locked = conn.scalars(active.with_for_update(read=True, key_share=True, skip_locked=True)).all()
-    request_checks(conn, locked, now)
-    check_deadlines(conn, ids, now, statements=statements, cache=cache)
+    locked = tx.conn.scalars(
+        active.with_for_update(read=True, key_share=True, skip_locked=True)
+    ).all()
+    request_checks(tx.conn, locked, now)
+    check_deadlines(tx, ids, now)
 
 
 def find_due_deadlines(conn: Connection, now: Millis) -> Sequence[str]:
@@ -226,10 +225,9 @@ def find_due_deadlines(conn: Connection, now: Millis) -> Sequence[str]:
     return found if found and has_caught_up_after_outage(conn, now) else ()
 
 
-def check_deadlines(
-    conn: Connection, ids: Sequence[str], now: Millis, *, statements: Statements, cache: JobCache
-) -> None:
+def check_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     """Report what is overdue about these jobs, or no longer is; schedule the next checks."""
+    conn = tx.conn
     job_id = job_deadlines.c.job_id
     query = _DEADLINES.add_columns(job_is_active(job_id).label("active")).where(job_id.in_(ids))
     # A result locks the row too, which orders this check and that result.
@@ -237,10 +235,10 @@ def check_deadlines(
     rows = conn.execute(locked, {"now": now}).all()
     active = [row.job_id for row in rows if row.active]
     done = [row.job_id for row in rows if not row.active]
-    for activity in load_activities(conn, statements, cache, active, now) if active else ():
+    for activity in load_activities(conn, tx.statements, tx.cache, active, now) if active else ():
         verdict = check_job(activity, now)
         if verdict.signal is not None:
-            add_signals(conn, [verdict.signal], now=now)
+            add_signals(tx, [verdict.signal], now=now)
         if verdict.lost is None and verdict.check_at is None:
             done.append(activity.job_id)
         elif verdict.lost is None:
@@ -255,22 +253,26 @@ def find_failing_jobs(conn: Connection, now: Millis) -> Sequence[str]:
     return conn.scalars(_FAILING_JOBS, {"expired": now - ONE_OFF_EXPIRY}).all()
 
 
-def report_failing_jobs(conn: Connection, ids: Sequence[str], now: Millis) -> None:
+def report_failing_jobs(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     """Evaluate each job's last failure again under the current alert rules."""
     query = _FAILING_JOBS.where(health.c.job_id.in_(ids)).with_for_update(
         of=health, skip_locked=True
     )
-    for row in conn.execute(query, {"expired": now - ONE_OFF_EXPIRY}).all():
-        add_signals(conn, [_last_failure(conn, row.job_id, row.since, row.failures)], now=now)
+    for row in tx.conn.execute(query, {"expired": now - ONE_OFF_EXPIRY}).all():
+        add_signals(tx, [_last_failure(tx.conn, row.job_id, row.since, row.failures)], now=now)
 
 
-def report_pause_by_rule(conn: Connection, job_id: str, rule: str, now: Millis) -> None:
+def report_pause_by_rule(tx: Transaction, job_id: str, rule: str, now: Millis) -> None:
     """Announce that an alert rule has paused a job, opening an incident if there is none."""
-    failing = conn.execute(select(health).where(health.c.job_id == job_id, text(FAILING))).first()
-    replaced = conn.scalar(select(job_deadlines.c.replaced).where(job_deadlines.c.job_id == job_id))
+    failing = tx.conn.execute(
+        select(health).where(health.c.job_id == job_id, text(FAILING))
+    ).first()
+    replaced = tx.conn.scalar(
+        select(job_deadlines.c.replaced).where(job_deadlines.c.job_id == job_id)
+    )
     since, failures = (failing.since, failing.failures) if failing else (now, 0)
-    signal = _last_failure(conn, job_id, since, max(1, failures + (replaced or 0)))
-    add_signals(conn, [replace(signal, at=now, paused_by=rule)])
+    signal = _last_failure(tx.conn, job_id, since, max(1, failures + (replaced or 0)))
+    add_signals(tx, [replace(signal, at=now, paused_by=rule)])
 
 
 def _last_failure(conn: Connection, job_id: str, since: Millis, count: int) -> Signal:
@@ -286,10 +288,10 @@ def find_overdue_jobs(conn: Connection, _now: Millis) -> Sequence[str]:
     return conn.scalars(select(job_deadlines.c.job_id)).all()
 
 
-def recheck_deadlines(conn: Connection, ids: Sequence[str], now: Millis) -> None:
+def recheck_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     """Schedule an immediate check of the jobs' deadlines."""
     for job_id in ids:
-        update_deadline(conn, job_id, check_at=now)
+        update_deadline(tx.conn, job_id, check_at=now)
 
 
 def find_overdue_heartbeats(conn: Connection, _now: Millis) -> Sequence[str]:
@@ -297,18 +299,18 @@ def find_overdue_heartbeats(conn: Connection, _now: Millis) -> Sequence[str]:
     return conn.scalars(_SILENT_RUNS).all()
 
 
-def report_overdue_heartbeats(conn: Connection, ids: Sequence[str], now: Millis) -> None:
+def report_overdue_heartbeats(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     """Apply the current alert rules to executions whose worker's heartbeat is overdue."""
     query = (
         select(deferred_attempts.c.data, last_incident_end(executions.c.job_id).label("left_at"))
         .where(*_IS_SILENT, *_HAS_NO_INCIDENT, executions.c.id.in_(ids))
         .with_for_update(of=executions, skip_locked=True)
     )
-    for row in conn.execute(query).all():
+    for row in tx.conn.execute(query).all():
         attempt = decode_attempt(row.data)
         signal = missing_worker_signal(attempt, now)
         if attempt.silent and row.left_at < (signal.since or now):
-            add_signals(conn, [signal], now=now)
+            add_signals(tx, [signal], now=now)
 
 
 def find_down_monitors(conn: Connection, _now: Millis) -> Sequence[str]:
@@ -316,7 +318,7 @@ def find_down_monitors(conn: Connection, _now: Millis) -> Sequence[str]:
     return conn.scalars(_DOWN_MONITORS).all()
 
 
-def report_down_monitors(conn: Connection, ids: Sequence[str], now: Millis) -> None:
+def report_down_monitors(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     """Raise alerts for down monitors that have no incident, or schedule them if not yet due."""
     left_at = last_incident_end(monitors.c.id)
     query = (
@@ -324,8 +326,8 @@ def report_down_monitors(conn: Connection, ids: Sequence[str], now: Millis) -> N
         .where(monitors.c.id == watches.c.monitor_id, monitors.c.id.in_(ids))
         .with_for_update(of=watches, skip_locked=True)
     )
-    again_at, caught_up = FOREVER, has_caught_up_after_outage(conn, now)
-    for row in conn.execute(query).all():
+    again_at, caught_up = FOREVER, has_caught_up_after_outage(tx.conn, now)
+    for row in tx.conn.execute(query).all():
         try:
             monitor, state = monitor_from_row(row), MONITOR_STATE.load(row.data)
         except StoreCorrupt as error:
@@ -335,11 +337,11 @@ def report_down_monitors(conn: Connection, ids: Sequence[str], now: Millis) -> N
         if signal is None:
             continue
         if signal.at <= now and (caught_up or row.left_at < state.since):
-            add_signals(conn, [signal], now=now)
+            add_signals(tx, [signal], now=now)
         else:
             again_at = min(again_at, signal.at if signal.at > now else now + CATCH_UP_RECHECK)
     if again_at < FOREVER:
-        request_full_sweep(conn, again_at)
+        request_full_sweep(tx, again_at)
 
 
 def find_legacy_incidents(conn: Connection, _now: Millis) -> Sequence[str]:
@@ -347,10 +349,10 @@ def find_legacy_incidents(conn: Connection, _now: Millis) -> Sequence[str]:
     return conn.scalars(_LEGACY).all()
 
 
-def upgrade_legacy_incidents(conn: Connection, ids: Sequence[str], _now: Millis) -> None:
+def upgrade_legacy_incidents(tx: Transaction, ids: Sequence[str], _now: Millis) -> None:
     """Schedule version 0.1 incidents for re-evaluation, which rewrites them in the new format."""
-    lock_incidents(conn)
-    request_review(conn, incidents.c.id.in_(ids))
+    lock_incidents(tx.conn)
+    request_review(tx, incidents.c.id.in_(ids))
 
 
 def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:

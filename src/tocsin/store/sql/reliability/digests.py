@@ -15,7 +15,8 @@ from tocsin.store.sql.monitoring_rows import StructCodec
 from tocsin.store.sql.outbox_rows import load_channels, schedule_channel_check
 from tocsin.store.sql.policies import load_documents
 from tocsin.store.sql.reliability.tables import reliability_digests as digests
-from tocsin.store.sql.signals import AlertWork, lock_incidents
+from tocsin.store.sql.signals import lock_incidents
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 _SUMMARY = StructCodec(ReportSummary)
@@ -39,9 +40,10 @@ def last_queued_period(conn: Connection, digest: Document) -> Day:
 
 
 def queue_digest_message(
-    conn: Connection, digest: Document, summary: ReportSummary, period_end: Day, now: Millis
+    tx: Transaction, digest: Document, summary: ReportSummary, period_end: Day, now: Millis
 ) -> bool:
     """Queue a scheduled report, unless its period was queued before or it has been edited."""
+    conn = tx.conn
     lock_incidents(conn)
     namespace, channel = digest.namespace, str(digest.data["channel"])
     current = digest in load_documents(conn, namespace, DocumentKind.DIGEST)
@@ -52,7 +54,7 @@ def queue_digest_message(
     upsert_rows(conn, digests, [row | message])
     state = load_channels(conn, namespace).get(channel)
     schedule_channel_check(conn, namespace, channel, state, now)
-    conn.info[AlertWork].wake = True
+    tx.alerts.wake = True
     return True
 
 

@@ -46,6 +46,7 @@ from tocsin.store.sql.reliability.tables import (
 from tocsin.store.sql.reliability.uptime import count_monitor_uptime
 from tocsin.store.sql.rows import node_from_row
 from tocsin.store.sql.tables import executions, nodes
+from tocsin.store.sql.transaction import Transaction
 from tocsin.store.sql.upsert import upsert_rows
 
 UPTIME_INTERVAL: Millis = 30 * MINUTE
@@ -194,14 +195,14 @@ class SqlReliability(StoreBase, ReliabilityStore):
 
     @override
     @write_transaction
-    def expire_rollups(self, conn: Connection, *, before: Day) -> None:
+    def expire_rollups(self, tx: Transaction, *, before: Day) -> None:
         instant = before * DAY
         for table, condition in (
             (reliability_days, reliability_days.c.day < before),
             (reliability_incidents, reliability_incidents.c.id < min_id_at_time(instant)),
             (reliability_labels, reliability_labels.c.deleted_at < instant),
         ):
-            conn.execute(delete(table).where(condition))
+            tx.conn.execute(delete(table).where(condition))
 
     @override
     @read_transaction
@@ -212,14 +213,14 @@ class SqlReliability(StoreBase, ReliabilityStore):
     @write_transaction
     def queue_digest(
         self,
-        conn: Connection,
+        tx: Transaction,
         digest: Document,
         summary: ReportSummary,
         *,
         period_end: Day,
         now: Millis,
     ) -> bool:
-        return queue_digest_message(conn, digest, summary, period_end, now)
+        return queue_digest_message(tx, digest, summary, period_end, now)
 
     async def _roll_up(self, plan: Callable[[Connection], _Rollup | None]) -> bool:
         """Compute an update of the daily counts, then store it; return whether there was one.
