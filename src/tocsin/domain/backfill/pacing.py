@@ -1,13 +1,15 @@
 """When a backfill starts its next run: only where no scheduled run would have to wait for it."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.job_deadlines import Allowance
 from tocsin.domain.backfill.downstream import Upstream, block_next_period, is_ahead, is_blocked
-from tocsin.domain.backfill.model import Backfill, BackfillState, Wait, cancel
+from tocsin.domain.backfill.model import Backfill, BackfillState, Wait, cancel, cover_periods
+from tocsin.domain.dependencies.model import Need
 from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.execution import Execution, State, TriggerKind, execution_id
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
@@ -29,6 +31,15 @@ _START_MARGIN: Millis = 250
 _FIRST_GUESS: Millis = MINUTE
 
 
+class PoolDemand(NamedTuple):
+    """What other runs want of a job's pool."""
+
+    load: PoolLoad
+    has_waiters: bool
+    count_due: Callable[[Millis], int]
+    """Counts the runs that will ask for the pool up to an instant."""
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Surroundings:
     """The other work that a backfill must not hold up."""
@@ -40,7 +51,11 @@ class Surroundings:
     """When the job's next scheduled run is due, or may be released by its parents."""
     estimate: Millis
     """The result of ``estimate_duration``."""
-    pool_has_room: bool
+    pool: PoolDemand | None
+    scheduled: Execution | None
+    """The scheduled run of a downstream backfill's next period."""
+    result_time: Callable[[Need], Millis | None]
+    """Returns when a parent's newest result for a need was stored."""
     parents: Sequence[Upstream]
     """Those of ``Backfill.upstream`` that still exist."""
 
@@ -56,11 +71,32 @@ def estimate_duration(spec: JobSpec, successes: Sequence[Execution], waited: Mil
     return round(2 * longest) + _START_MARGIN
 
 
-def pool_horizon(load: PoolLoad, estimate: Millis) -> Millis:
-    """Return for how long a run takes something from its pool: a slot, or a token of its rate."""
-    rate = load.pool.rate
-    refill = 0 if rate is None else rate.seconds * SECOND // rate.amount
-    return max(refill, 0 if load.pool.concurrency is None else estimate)
+class OpenWait(NamedTuple):
+    """A scheduled run's wait for one parent."""
+
+    execution_id: str
+    job_id: str
+    parent_id: str
+    check_at: Millis
+    expects_result: bool
+    """Whether the parent is running, or is a monitor whose report is expected."""
+
+
+def expect_releases(waits: Sequence[OpenWait], now: Millis) -> dict[str, Millis]:
+    """Return, by job id, the earliest time at which a wait may end, given waits by ``check_at``.
+
+    That is now if every parent that a run lacks expects a result, or may be released now. A failed
+    parent does not: its backfill may be what the run needs. A standby waits for its check.
+    """
+    idle = [wait for wait in waits if not wait.expects_result]
+    imminent: set[str] = set()
+    while True:
+        blocked = {wait.execution_id for wait in idle if wait.parent_id not in imminent}
+        found = {wait.job_id for wait in waits if wait.execution_id not in blocked}
+        if found == imminent:
+            break
+        imminent = found
+    return {wait.job_id: now if wait.job_id in imminent else wait.check_at for wait in waits[::-1]}
 
 
 def is_check_due(check_at: Millis | None, now: Millis) -> bool:
@@ -81,6 +117,7 @@ def advance(
     if len(followed) < len(backfill.upstream) and backfill.execution_id is None:
         return cancel(backfill, now), None
     job, period = around.job, backfill.next_period
+    before = backfill
     backfill = replace(
         backfill,
         progress_at=min(backfill.progress_at, now),  # The clock may have been set back.
@@ -99,6 +136,8 @@ def advance(
         return block_next_period(backfill, now), None
     if (wait := _find_obstacle(period, around, now)) is not None:
         return replace(backfill, waiting_for=wait, check_at=now + RECHECK), None
+    if _succeeded_on_new_data(backfill, around):
+        return cover_periods(replace(before, progress_at=now), {period}, now), None
     run = _build_run(backfill, job, period, now)
     if backfill.upstream and job.spec.after:
         run = await_parents(run, now)  # It may have other parents.
@@ -117,6 +156,8 @@ def is_held(backfill: Backfill, job: Job) -> bool:
 def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | None:
     spec = around.job.spec
     exclusive = spec.overlap is not Overlap.ALLOW
+    if around.scheduled and around.scheduled.live:  # Its result decides whether the period runs.
+        return Wait.OTHER_RUN
     if any(
         exclusive or one.trigger is TriggerKind.BACKFILL or one.logical_time == period
         for one in around.unfinished
@@ -127,7 +168,30 @@ def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | 
         needed = longest if gap is None or 2 * longest <= gap else around.estimate
         if now + needed > around.next_due:
             return Wait.SCHEDULED_RUN
-    return None if around.pool_has_room else Wait.POOL
+    return None if spec.pool is None or _pool_has_room(around, now) else Wait.POOL
+
+
+def _pool_has_room(around: Surroundings, now: Millis) -> bool:
+    """Whether a run can start at once, and leave enough for the runs that are due meanwhile."""
+    demand = around.pool
+    if demand is None or demand.has_waiters or not demand.load.free_slots(1):
+        return False
+    # A run takes a slot until it ends, and a token of the rate until that is refilled.
+    pool = demand.load.pool
+    refill = 0 if pool.rate is None else pool.rate.seconds * SECOND // pool.rate.amount
+    horizon = max(refill, 0 if pool.concurrency is None else around.estimate)
+    needed = 1 + demand.count_due(now + horizon)
+    return demand.load.free_slots(needed) == needed
+
+
+def _succeeded_on_new_data(backfill: Backfill, around: Surroundings) -> bool:
+    """Whether the scheduled run has succeeded, after the request and its parents' repeats."""
+    run = around.scheduled
+    if run is None or run.state is not State.SUCCEEDED or run.due < backfill.created_at:
+        return False
+    repeated = {parent.job_id for parent, _ in around.parents if parent.all}
+    needs = run.parent_wait.needs if run.parent_wait else ()
+    return all((around.result_time(need) or 0) <= run.due for need in needs if need.id in repeated)
 
 
 def _longest_duration(spec: JobSpec, estimate: Millis) -> Millis:

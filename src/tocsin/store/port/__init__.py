@@ -1,9 +1,9 @@
 """The interface that every store implements.
 
 A store contains no scheduling logic. If a decision depends on rows that must be read in a
-transaction (which timers are due, whether the job is already running), the caller passes a pure
-domain function, and the store calls it inside the transaction. That function must not block or read
-anything but its arguments.
+transaction (which timers are due, whether the job is already running), the store calls a domain
+function inside the transaction, often one that the caller passes. That function must not block or
+read anything but its arguments.
 
 Every method is one transaction. When a method returns, its changes are durable. When it raises,
 nothing was changed, except that after ``StoreUnavailable`` the outcome of a commit may be unknown.

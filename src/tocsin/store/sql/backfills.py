@@ -1,9 +1,7 @@
 """The SQL implementation of ``BackfillStore``."""
 
-import dataclasses
 from collections.abc import Mapping, Sequence
 
-from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, func, or_, select, text, true, union_all
 from typing_extensions import override
 
@@ -12,11 +10,11 @@ from tocsin.domain.backfill.downstream import Upstream
 from tocsin.domain.backfill.model import Backfill, cancel, cover_periods
 from tocsin.domain.backfill.pacing import (
     RECENT_RUNS,
+    PoolDemand,
     Surroundings,
     advance,
     estimate_duration,
     is_check_due,
-    pool_horizon,
 )
 from tocsin.domain.backfill.selection import Coverage, PeriodHistory
 from tocsin.domain.errors import Conflict
@@ -203,16 +201,8 @@ class SqlBackfills(StoreBase, BackfillStore):
             for key in before.upstream
             if (one := _load(conn, key)) and (parent := self._load_job(conn, one.job_id))
         ]
-        scheduled = _load_scheduled_run(conn, before)
         around = None if job is None else _load_surroundings(conn, before, job, parents, now)
-        if around and scheduled and scheduled.live:  # Its result decides whether the period runs.
-            around = dataclasses.replace(around, unfinished=[*around.unfinished, scheduled])
         after, run = advance(before, around, now)
-        if run and scheduled and _succeeded_on_new_data(conn, scheduled, before, parents):
-            after, run = (
-                cover_periods(replace(before, progress_at=now), {run.logical_time}, now),
-                None,
-            )
         if job is not None and run is not None:
             if job.spec.overlap is not Overlap.ALLOW and not _reserve_job(conn, job):
                 return None
@@ -267,21 +257,11 @@ def _load_scheduled_run(conn: Connection, backfill: Backfill) -> Execution | Non
     return None if row is None else execution_from_row(row)
 
 
-def _succeeded_on_new_data(
-    conn: Connection, run: Execution, backfill: Backfill, parents: Sequence[Upstream]
-) -> bool:
-    """Whether a run has succeeded, and was released after the request and its parents' repeats."""
-    if run.state is not State.SUCCEEDED or run.due < backfill.created_at:
-        return False
-    repeated = {one.job_id for one, _ in parents if one.all}
-    needs = run.parent_wait.needs if run.parent_wait else ()
-    return all((load_result_time(conn, one) or 0) <= run.due for one in needs if one.id in repeated)
-
-
 def _load_surroundings(
     conn: Connection, backfill: Backfill, job: Job, parents: Sequence[Upstream], now: Millis
 ) -> Surroundings:
     of_job = {"of": job.id}
+    scheduled = _load_scheduled_run(conn, backfill)
     succeeded = [row for row in conn.execute(_NEWEST, of_job) if row.state == State.SUCCEEDED]
     recent = [execution_from_row(row) for row in succeeded[:RECENT_RUNS]]
     estimate = estimate_duration(job.spec, recent, now - backfill.progress_at)
@@ -294,28 +274,29 @@ def _load_surroundings(
         next_due=min(filter(None, due), default=None),
         estimate=estimate,
         parents=parents,
-        pool_has_room=_pool_has_room(conn, job, releases, estimate, now),
+        pool=_load_pool_demand(conn, job, releases, now),
+        scheduled=scheduled,
+        result_time=lambda need: load_result_time(conn, need),
     )
 
 
-def _pool_has_room(
-    conn: Connection, job: Job, releases: Mapping[str, Millis], estimate: Millis, now: Millis
-) -> bool:
-    """Whether a run can start at once, and leave enough for the runs that are due meanwhile."""
+def _load_pool_demand(
+    conn: Connection, job: Job, releases: Mapping[str, Millis], now: Millis
+) -> PoolDemand | None:
     if (pool := job.spec.pool) is None:
-        return True
+        return None
     key = (job.namespace, pool)
-    state = load_pools_in_use(conn, now, [key]).get(key)
-    if state is None or state.first_due is not None or not state.load.free_slots(1):
-        return False
-    until = now + pool_horizon(state.load, estimate)
-    in_pool = _RIVAL.where(
-        jobs.c.namespace == job.namespace, json_equals(jobs.c.spec, "pool", pool)
-    )
-    count = select(func.count()).select_from(_rivals).where(in_pool.scalar_subquery().is_not(None))
-    released = [job_id for job_id, at in releases.items() if at <= until]
-    needed = 1 + (conn.scalar(count, {"until": until, "released": released}) or 0)
-    return state.load.free_slots(needed) == needed
+    if (state := load_pools_in_use(conn, now, [key]).get(key)) is None:
+        return None
+
+    def count_due(until: Millis) -> int:
+        in_pool = jobs.c.namespace == job.namespace, json_equals(jobs.c.spec, "pool", pool)
+        is_rival = _RIVAL.where(*in_pool).scalar_subquery().is_not(None)
+        count = select(func.count()).select_from(_rivals).where(is_rival)
+        released = [job_id for job_id, at in releases.items() if at <= until]
+        return conn.scalar(count, {"until": until, "released": released}) or 0
+
+    return PoolDemand(state.load, state.first_due is not None, count_due)
 
 
 def _reserve_job(conn: Connection, job: Job) -> bool:

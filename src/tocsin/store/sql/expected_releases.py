@@ -2,6 +2,7 @@
 
 from sqlalchemy import Connection, bindparam, select, text
 
+from tocsin.domain.backfill.pacing import OpenWait, expect_releases
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health
 from tocsin.store.sql.backfill_tables import NO_BACKFILL
@@ -24,8 +25,8 @@ _WAITS = (
         _wait.job_id,
         _wait.parent_id,
         _wait.check_at,
-        _PARENT_RUN.scalar_subquery().label("parent_run"),
-        _HEALTHY_MONITOR.scalar_subquery().label("healthy_monitor"),
+        _PARENT_RUN.scalar_subquery().is_not(None)
+        | _HEALTHY_MONITOR.scalar_subquery().is_not(None),
     )
     .where(_WAITING_RUN.scalar_subquery().is_not(None))
     .order_by(_wait.check_at)
@@ -34,19 +35,5 @@ _WAITS = (
 
 
 def load_expected_releases(conn: Connection, now: Millis, limit: int) -> dict[str, Millis]:
-    """Return, by job id, the earliest time at which one of the first ``limit`` waits may end.
-
-    That is now if every parent that a run lacks is running, may be released now, or is a monitor
-    whose report is expected. A failed parent is not: its backfill may be what the run needs.
-    A standby cannot start before its check.
-    """
-    rows = conn.execute(_WAITS, {"limit": limit}).all()
-    idle = [row for row in rows if not (row.parent_run or row.healthy_monitor)]
-    imminent: set[str] = set()
-    while True:
-        blocked = {row.execution_id for row in idle if row.parent_id not in imminent}
-        found = {row.job_id for row in rows if row.execution_id not in blocked}
-        if found == imminent:
-            break
-        imminent = found
-    return {row.job_id: now if row.job_id in imminent else row.check_at for row in reversed(rows)}
+    """Return, by job id, the earliest time at which one of the first ``limit`` waits may end."""
+    return expect_releases([OpenWait(*row) for row in conn.execute(_WAITS, {"limit": limit})], now)
