@@ -108,12 +108,12 @@ class ClaimTransaction:
                 node=self._request.incarnation,
                 running=self._jobs_catching_up(ended),
             )
-        if self._completed:
-            self._count_completed_jobs()
         request, now = self._request, self._request.now
         postpone_unprocessable_work(
             self._conn, self._broken_timers, self._broken_executions, now + PLAN_RETRY_DELAY
         )
+        if self._completed:
+            self._count_completed_jobs()
         claims = self._claims
         if self._replaced_jobs:
             # A claim from an earlier round may have been replaced since.

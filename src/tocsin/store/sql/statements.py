@@ -1,18 +1,6 @@
 """The interface for dialect-specific per-fire and bulk statements.
 
-To avoid deadlocks, transactions take locks in this order:
-
-1. the ``nodes`` row (``FOR KEY SHARE``, which blocks revocation),
-2. ``requests`` of new jobs, by inserting them; then ``lock_capacity``,
-3. ``timers``, then ``jobs``,
-4. ``executions`` by id, then ``requests`` of triggers,
-5. ``tallies`` by minute, ``health`` by job,
-6. ``counters`` by name,
-7. the lock of dependencies, then that of incidents.
-
-The audit log is append-only and never blocks. Claims lock out of order, but skip locked rows
-instead of waiting. If a deadlock still occurs, such as between a cancellation and a repeated
-``record``, the database aborts one transaction after ``deadlock_timeout``, and it is retried.
+They follow ``LOCK_ORDER`` in ``transaction``.
 """
 
 from collections.abc import Callable, Iterable, Mapping, Sequence

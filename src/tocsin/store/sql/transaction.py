@@ -18,6 +18,31 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.store.sql.job_cache import JobCache
 from tocsin.store.sql.statements import Statements
 
+LOCK_ORDER = (
+    "nodes",  # Shared, which blocks revocation.
+    "documents",
+    "watches",
+    "timers",
+    "jobs",
+    "executions",
+    "backfills",
+    "tallies",
+    "job_windows",
+    "success_gaps",
+    "health",
+    "job_deadlines",
+    "counters",
+    "dependencies",  # `lock_dependencies`
+    "last_incident",  # `lock_incidents`
+)
+"""The order in which a transaction may wait for the rows of tables, and for named locks.
+
+Rows of one table are locked in the order of their key. New jobs insert their ``requests`` first and
+then take ``lock_capacity``; triggers insert theirs after ``executions``. Claims lock out of order,
+but skip locked rows. ``tests/support/lock_order.py`` checks the order, and lists the exceptions. If
+a deadlock still occurs, the database aborts one transaction, and it is retried.
+"""
+
 
 @dataclass(slots=True)
 class AlertWork:
