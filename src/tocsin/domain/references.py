@@ -3,9 +3,11 @@
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from tocsin.domain.job import JobSpec
+from tocsin.domain.job import JobSpec, JobStatus
 from tocsin.domain.resources import SECRET, DocumentKind
 from tocsin.domain.schedule import Schedule
+
+CAN_RUN = (JobStatus.ACTIVE, JobStatus.PAUSED)
 
 NEEDED_TO_RUN = (DocumentKind.CREDENTIAL, DocumentKind.POOL, DocumentKind.CHANNEL)
 """The kinds that a job uses only while it can still run. It uses others until it is deleted."""

@@ -15,7 +15,13 @@ from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.redaction import MASK
-from tocsin.domain.references import NEEDED_TO_RUN, Reference, calendar_references, job_references
+from tocsin.domain.references import (
+    CAN_RUN,
+    NEEDED_TO_RUN,
+    Reference,
+    calendar_references,
+    job_references,
+)
 from tocsin.domain.resources import MONITOR, SECRET, DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.services.common.masking import masked_definition
@@ -195,7 +201,7 @@ class JobHandler(Handler[Job]):
 
     @override
     def references(self, stored: Job) -> Iterable[Reference]:
-        unused = NEEDED_TO_RUN if stored.status in _ENDED else ()
+        unused = () if stored.status in CAN_RUN else NEEDED_TO_RUN
         return (found for found in job_references(stored.spec) if found.kind not in unused)
 
     @override

@@ -7,8 +7,13 @@ from typing import Any
 from sqlalchemy import Connection, Select, exists, select, text
 
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.job import JobStatus
-from tocsin.domain.references import NEEDED_TO_RUN, Reference, calendar_references, job_references
+from tocsin.domain.references import (
+    CAN_RUN,
+    NEEDED_TO_RUN,
+    Reference,
+    calendar_references,
+    job_references,
+)
 from tocsin.domain.resources import JOB, MONITOR, SECRET, DocumentKind
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.store.port.documents import Document, ResourceUser
@@ -30,7 +35,7 @@ from tocsin.store.sql.tables import (
 )
 
 _HAS_UNFINISHED_RUN = exists().where(executions.c.job_id == jobs.c.id, text(LIVE))
-_CAN_RUN = STATUS.in_([JobStatus.ACTIVE.value, JobStatus.PAUSED.value]) | _HAS_UNFINISHED_RUN
+_CAN_RUN = STATUS.in_([status.value for status in CAN_RUN]) | _HAS_UNFINISHED_RUN
 
 
 def load_users(
