@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable, Mapping
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 
 import structlog
 
@@ -17,7 +17,13 @@ from tocsin.node.doctor import database, integrations, machine
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import Store
+from tocsin.store.port import (
+    AccessStore,
+    ComponentStore,
+    DeliveryStore,
+    DocumentStore,
+    NodeStore,
+)
 
 if TYPE_CHECKING:
     from tocsin.services.access.sso import SingleSignOn
@@ -33,6 +39,9 @@ _INTEGRATION_KINDS = frozenset(
 _NEEDS_DATABASE = CheckResult(skipped=True, detail="needs the database")
 
 
+class _Store(AccessStore, ComponentStore, DeliveryStore, DocumentStore, NodeStore, Protocol): ...
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Examination:
     """The parts of a node that the checks use. Without a database, some are missing."""
@@ -43,7 +52,7 @@ class Examination:
     sso: "SingleSignOn | None"
     own_problems: Callable[[], Iterable[Problem]]
     """The problems in this process's memory, including those that have only just begun."""
-    store: Store | None = None
+    store: _Store | None = None
     out: OutboundComponents | None = None
 
     async def run(self, *, send_test: bool) -> Mapping[str, CheckResult]:

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Awaitable
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Protocol
 from uuid import uuid4
 
 from tocsin.channels.port import NotificationError
@@ -22,7 +22,12 @@ from tocsin.node.sqs_settings import parse_inputs
 from tocsin.services.access.sso_errors import ProviderUnavailable
 from tocsin.services.credentials.service import CredentialService
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import Store
+from tocsin.store.port import (
+    AccessStore,
+    DeliveryStore,
+    DocumentStore,
+    NodeReader,
+)
 from tocsin.store.port.documents import Document, DocumentKind
 
 if TYPE_CHECKING:
@@ -30,6 +35,9 @@ if TYPE_CHECKING:
 
 TIMEOUT = 15.0
 CONCURRENT_CHANNELS = 50
+
+
+class _Store(AccessStore, DeliveryStore, DocumentStore, NodeReader, Protocol): ...
 
 
 def problem_finding(problem: Problem, where: str | None = None) -> Finding:
@@ -45,7 +53,7 @@ def _suffix(namespace: str | None) -> str:
 
 
 async def check_channels(
-    settings: Settings, store: Store, out: OutboundComponents, now: Millis, *, send_test: bool
+    settings: Settings, store: _Store, out: OutboundComponents, now: Millis, *, send_test: bool
 ) -> CheckResult:
     """Connect to each enabled channel of all namespaces. Only ``send_test`` sends a message."""
     channels = [
@@ -106,7 +114,7 @@ async def read_external_secrets(external: ExternalSecrets) -> None:
 
 
 async def check_credentials(
-    settings: Settings, store: Store, out: OutboundComponents
+    settings: Settings, store: _Store, out: OutboundComponents
 ) -> list[Finding]:
     """Check that each credential is usable, and that each SQS input has one."""
     documents, findings = await store.list_documents(None, DocumentKind.CREDENTIAL), []

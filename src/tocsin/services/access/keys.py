@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
+from typing import Protocol
 
 from tocsin.domain.access import ALL_NAMESPACES, UNLIMITED
 from tocsin.domain.audit import AuditEntry, AuditSubject
@@ -24,7 +25,7 @@ from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import require_object, validate_input
-from tocsin.store.port import Store
+from tocsin.store.port import AccessStore, NodeReader
 
 MAX_KEYS = 10_000
 """Maximum active keys in all namespaces; the list is not paginated."""
@@ -41,6 +42,9 @@ TRIES = 5
 """Maximum attempts during concurrent edits."""
 
 
+class _Store(AccessStore, NodeReader, Protocol): ...
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class KeyWithSecret:
     """A key with its secret, which is shown only once."""
@@ -49,7 +53,7 @@ class KeyWithSecret:
     secret: str
 
 
-class KeyService(AuditedService):
+class KeyService(AuditedService[_Store]):
     """Creates, finds, rotates and revokes API keys.
 
     The ``forget`` callback clears this node's key cache after a change. ``rate`` is the rate limit
@@ -59,7 +63,7 @@ class KeyService(AuditedService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         forget: Callable[[], None] = lambda: None,

@@ -14,7 +14,7 @@ from tocsin.domain.job import Json
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.store.port import Store
+from tocsin.store.port import AuditStore
 from tocsin.store.port.replication import Membership
 
 
@@ -27,11 +27,11 @@ class MemberIn(TypedDict):
     ]
 
 
-class MemberService(AuditedService):
+class MemberService(AuditedService[AuditStore]):
     """Adds nodes to a replicated cluster and removes them, recording both in the audit log."""
 
     def __init__(
-        self, *, store: Store, membership: Membership | None, now: Callable[[], Millis]
+        self, *, store: AuditStore, membership: Membership | None, now: Callable[[], Millis]
     ) -> None:
         super().__init__(store=store, now=now, new_id=Uuid7(now))
         self._optional_membership = membership

@@ -14,7 +14,7 @@ from tocsin.domain.key import ApiKey, KeyStatus, Session
 from tocsin.domain.users import Identity
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.store.port import Store
+from tocsin.store.port import AccessStore
 
 
 @with_config(STRICT)
@@ -36,13 +36,13 @@ class EndedSessions:
     """The active API keys that the user created, which stay valid."""
 
 
-class UserSessionService(AuditedService):
+class UserSessionService(AuditedService[AccessStore]):
     """Lists and ends sessions. The ``forget`` callback clears this node's session cache."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: AccessStore,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         forget: Callable[[], None],

@@ -1,6 +1,7 @@
 """Boards: tables of monitors that are kept up to date in a Slack channel."""
 
 from collections.abc import Iterable, Mapping
+from typing import Protocol
 
 from typing_extensions import override
 
@@ -11,15 +12,24 @@ from tocsin.domain.instant import DAY, MINUTE
 from tocsin.domain.job import Json
 from tocsin.domain.references import Reference
 from tocsin.services.alerts.schemas import BoardIn
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
+from tocsin.services.common.documents import (
+    READ_ONLY,
+    ConfigurationStore,
+    DocumentContent,
+    DocumentService,
+)
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.validation import validate_input
+from tocsin.store.port import MetadataReader
 from tocsin.store.port.documents import Document, DocumentKind
 
 WHOLE_DAY = "00:00-24:00"
 
 
-class BoardService(DocumentService):
+class _Store(ConfigurationStore, MetadataReader, Protocol): ...
+
+
+class BoardService(DocumentService[_Store]):
     """Validates and stores boards."""
 
     kind = DocumentKind.BOARD

@@ -18,12 +18,17 @@ from tocsin.domain.resources import SECRET
 from tocsin.services.alerts.channel_secrets import ChannelSecrets, without_references
 from tocsin.services.alerts.report_channels import ON_CALL_KINDS
 from tocsin.services.alerts.schemas import ChannelIn
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
+from tocsin.services.common.documents import (
+    READ_ONLY,
+    ConfigurationStore,
+    DocumentContent,
+    DocumentService,
+)
 from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
+from tocsin.store.port import DeliveryStore
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -32,6 +37,9 @@ HIDDEN = "***"
 
 SendTest: TypeAlias = Callable[[str, str, Notification], Awaitable[str | None]]
 """Notifies a channel, given its namespace and name, and returns any error."""
+
+
+class _Store(ConfigurationStore, DeliveryStore, Protocol): ...
 
 
 class ChannelKind(Protocol):
@@ -69,7 +77,7 @@ class ChannelState:
     """The last delivery, successful or not."""
 
 
-class ChannelService(DocumentService):
+class ChannelService(DocumentService[_Store]):
     """Validates, stores and tests channels."""
 
     kind = DocumentKind.CHANNEL
@@ -77,7 +85,7 @@ class ChannelService(DocumentService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         kinds: Mapping[str, ChannelKind],

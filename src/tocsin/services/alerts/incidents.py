@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
+from typing import Protocol
 
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
 from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
@@ -14,9 +15,31 @@ from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.execution import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.store.port import AlertStore, ExecutionQuery, Page
+from tocsin.store.port import (
+    AlertStore,
+    AuditStore,
+    ComponentStore,
+    DocumentStore,
+    ExecutionQuery,
+    ExecutionStore,
+    JobStore,
+    MonitorDefinitionStore,
+    Page,
+)
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.documents import DocumentKind
+
+
+class _Store(
+    AlertStore,
+    AuditStore,
+    ComponentStore,
+    DocumentStore,
+    ExecutionStore,
+    JobStore,
+    MonitorDefinitionStore,
+    Protocol,
+): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -48,7 +71,7 @@ async def load_all_subjects(
     return [one for one in subjects if scope.grant.allows_tags(one.tags)]
 
 
-class IncidentService(AuditedService):
+class IncidentService(AuditedService[_Store]):
     """Lists, acknowledges and closes incidents."""
 
     async def list(

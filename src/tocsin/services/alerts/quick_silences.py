@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Annotated, Required
+from typing import Annotated, Protocol, Required
 
 from pydantic import Field, with_config
 from typing_extensions import override
@@ -16,11 +16,12 @@ from tocsin.domain.components.problem import job_of_component
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, MINUTE, Millis, format_instant
 from tocsin.services.alerts.rules import SilenceService
-from tocsin.services.common.documents import MAX_DOCUMENTS
+from tocsin.services.common.documents import MAX_DOCUMENTS, ConfigurationStore
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.notes import NoteIn
 from tocsin.services.common.schemas import Duration
 from tocsin.services.common.validation import STRICT, validate_input
+from tocsin.store.port import JobStore, MonitorDefinitionStore
 from tocsin.store.port.documents import Document
 
 MAX_DURATION: Millis = 7 * DAY
@@ -32,6 +33,9 @@ KEPT_SILENCES = MAX_DOCUMENTS // 2
 """Beyond this many silences, ended quick ones are deleted, oldest first."""
 
 
+class _Store(ConfigurationStore, JobStore, MonitorDefinitionStore, Protocol): ...
+
+
 @with_config(STRICT)
 class QuickSilenceIn(NoteIn, total=False):
     """How long to silence alerts, starting now, and why."""
@@ -39,7 +43,7 @@ class QuickSilenceIn(NoteIn, total=False):
     duration: Required[Annotated[Duration, Field(description="From 1m to 7d.")]]
 
 
-class QuickSilenceService(SilenceService):
+class QuickSilenceService(SilenceService[_Store]):
     """Creates and ends quick silences, which briefly mute specific jobs or monitors."""
 
     @override

@@ -25,7 +25,7 @@ from tocsin.services.alerts.schemas import (
     SilenceIn,
 )
 from tocsin.services.calendars.lookup import with_calendar
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
+from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService, StoreT_co
 from tocsin.services.common.durations import read_duration, read_optional_duration
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.validation import add_problem, validate_input
@@ -84,7 +84,7 @@ class RuleService(DocumentService):
             yield from (Reference(field, DocumentKind.CHANNEL, name) for name in names or ())
 
 
-class SilenceService(DocumentService):
+class SilenceService(DocumentService[StoreT_co]):
     """Validates and stores silences."""
 
     kind = DocumentKind.SILENCE

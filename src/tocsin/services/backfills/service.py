@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Protocol
 
 from msgspec.structs import replace
 
@@ -25,9 +26,22 @@ from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.parameters import read_values
-from tocsin.store.port import JobView, Store
+from tocsin.store.port import (
+    AuditStore,
+    BackfillStore,
+    ChildReader,
+    JobStore,
+    JobView,
+    MaintenanceStore,
+    NodeReader,
+)
 
 MAX_LISTED = 20
+
+
+class _Store(
+    AuditStore, BackfillStore, ChildReader, JobStore, MaintenanceStore, NodeReader, Protocol
+): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -39,13 +53,13 @@ class RequestedBackfill:
     """Whether an earlier request with the same idempotency key created it."""
 
 
-class BackfillService(AuditedService):
+class BackfillService(AuditedService[_Store]):
     """Manages backfills. The engine starts their runs."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         bus: Bus,
         executions: ExecutionService,
         now: Callable[[], Millis],

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from copy import copy
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Self
+from typing import Any, Protocol, Self
 
 from typing_extensions import override
 
@@ -25,13 +25,16 @@ from tocsin.domain.rehearsal.calendars import rehearse_calendar
 from tocsin.domain.resources import JOB
 from tocsin.services.calendars.definitions import read_calendar
 from tocsin.services.calendars.schemas import READ_ONLY
-from tocsin.services.common.documents import DocumentContent, DocumentService
+from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.common.versions import VersionCondition
-from tocsin.store.port import Store
+from tocsin.store.port import JobStore
 from tocsin.store.port.documents import Document, DocumentKind
 
 _SLOW_FIELDS = ("country", "market", "import_text")
+
+
+class _Store(ConfigurationStore, JobStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -43,14 +46,14 @@ class CalendarChange:
     rehearsal: Rehearsal
 
 
-class CalendarService(DocumentService):
+class CalendarService(DocumentService[_Store]):
     """Validates and stores calendars. The store passes each edit on to the schedules."""
 
     kind = DocumentKind.CALENDAR
     response_fields = READ_ONLY
 
     def __init__(
-        self, *, store: Store, now: Callable[[], Millis], new_id: Callable[[], str]
+        self, *, store: _Store, now: Callable[[], Millis], new_id: Callable[[], str]
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._keeps_holidays = True

@@ -3,10 +3,10 @@
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from typing import Annotated, Any, Final
+from typing import Annotated, Any, Final, Protocol
 
 from pydantic import Field
-from typing_extensions import TypedDict
+from typing_extensions import TypedDict, TypeVar
 
 from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
@@ -18,6 +18,7 @@ from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.jobs.schemas import NAME_PATTERN
+from tocsin.store.port import AuditStore, DocumentStore, NodeReader
 from tocsin.store.port.documents import Document, DocumentKind
 
 MAX_DOCUMENTS = 1_000
@@ -52,7 +53,16 @@ class DocumentContent:
     sealed: str | None = None
 
 
-class DocumentService(AuditedService, ABC):
+class ConfigurationStore(AuditStore, DocumentStore, NodeReader, Protocol):
+    """What every ``DocumentService`` needs from the store."""
+
+
+StoreT_co = TypeVar(
+    "StoreT_co", bound=ConfigurationStore, default=ConfigurationStore, covariant=True
+)
+
+
+class DocumentService(AuditedService[StoreT_co], ABC):
     """Base service that lists, saves and deletes one kind of configuration, such as rules."""
 
     kind: DocumentKind

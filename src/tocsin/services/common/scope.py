@@ -1,7 +1,7 @@
 """The caller's scope in a service: namespace, visible jobs, and the actor for the audit log."""
 
 from collections.abc import Callable, Iterable
-from typing import Self
+from typing import Generic, Self, TypeVar
 
 from msgspec.structs import replace
 
@@ -13,7 +13,7 @@ from tocsin.domain.job import Job, Json
 from tocsin.domain.key import ApiKey
 from tocsin.domain.targets.base import Target
 from tocsin.domain.value import Value
-from tocsin.store.port import Store
+from tocsin.store.port import AuditStore
 from tocsin.store.port.access import ActionQuery
 
 MAX_PAUSE_ENTRIES = 20
@@ -119,11 +119,14 @@ class ScopedService:
         return self.with_scope(replace(self._scope, note=(note or "").strip() or None))
 
 
-class AuditedService(ScopedService):
+_StoreT_co = TypeVar("_StoreT_co", bound=AuditStore, covariant=True)
+
+
+class AuditedService(ScopedService, Generic[_StoreT_co]):
     """Base class for services that record their changes in the audit log."""
 
     def __init__(
-        self, *, store: Store, now: Callable[[], Millis], new_id: Callable[[], str]
+        self, *, store: _StoreT_co, now: Callable[[], Millis], new_id: Callable[[], str]
     ) -> None:
         self._store = store
         self._now = now

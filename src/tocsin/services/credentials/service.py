@@ -16,16 +16,15 @@ from tocsin.domain.job import Json
 from tocsin.domain.placeholder import SECRET
 from tocsin.domain.redaction import MASK, masked_url
 from tocsin.domain.references import Reference
-from tocsin.services.common.documents import DocumentContent, DocumentService
+from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.credentials.validation import READ_ONLY, read_credential
 from tocsin.services.jobs.targets.base import HostCheck
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import Store
 from tocsin.store.port.documents import Document, DocumentKind
 
 
-class CredentialService(DocumentService):
+class CredentialService(DocumentService[ConfigurationStore]):
     """Stores credentials. They refer to secrets, and so contain nothing confidential."""
 
     kind = DocumentKind.CREDENTIAL
@@ -34,7 +33,7 @@ class CredentialService(DocumentService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: ConfigurationStore,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         vault: Vault,

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from typing import Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.audit import AuditEntry, AuditSubject
@@ -38,11 +39,16 @@ from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
 from tocsin.store.port import (
+    AuditStore,
+    DeferredStore,
     ExecutionQuery,
+    ExecutionStore,
     IdempotentRequest,
+    JobStore,
     JobView,
+    NodeReader,
     Page,
-    Store,
+    PoolStore,
 )
 from tocsin.store.port.executions import KnownRetries
 from tocsin.store.port.pools import PoolWait
@@ -55,6 +61,11 @@ CLOCK_MARGIN: Millis = MINUTE
 
 OUTPUT_PAGE = 32
 """Chunks of output in one response."""
+
+
+class _Store(
+    AuditStore, DeferredStore, ExecutionStore, JobStore, NodeReader, PoolStore, Protocol
+): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -94,13 +105,13 @@ class OutputPage:
     more: bool
 
 
-class ExecutionService(AuditedService):
+class ExecutionService(AuditedService[_Store]):
     """Triggers, lists, retries and cancels executions."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         bus: Bus,
         now: Callable[[], Millis],
         new_id: Callable[[], str],

@@ -1,6 +1,7 @@
 """Creating, revoking and calling the trigger URLs of jobs."""
 
 from collections.abc import Callable
+from typing import Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.access import Action
@@ -18,16 +19,26 @@ from tocsin.services.executions.manual import describe_trigger, manual_execution
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.deliveries import Delivery
 from tocsin.services.jobs.parameters import read_values
-from tocsin.store.port import IdempotentRequest, Store
+from tocsin.store.port import (
+    AuditStore,
+    ExecutionStore,
+    HookStore,
+    IdempotentRequest,
+    JobStore,
+    NodeReader,
+)
 
 
-class HookService(AuditedService):
+class _Store(AuditStore, ExecutionStore, HookStore, JobStore, NodeReader, Protocol): ...
+
+
+class HookService(AuditedService[_Store]):
     """Manages trigger URLs, and runs jobs for the requests that they receive."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         bus: Bus,
         executions: ExecutionService,
         now: Callable[[], Millis],

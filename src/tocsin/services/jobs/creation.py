@@ -3,7 +3,7 @@
 import asyncio
 import dataclasses
 from collections.abc import Awaitable, Callable, Mapping, Sequence
-from typing import TypeAlias
+from typing import Protocol, TypeAlias
 
 from msgspec.structs import replace
 
@@ -43,13 +43,17 @@ from tocsin.services.jobs.managed import split_paused
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import (
+    ChildReader,
     CreateOutcome,
+    DocumentStore,
     IdempotentRequest,
     JobBatch,
+    JobStore,
     JobView,
+    MonitorDefinitionStore,
     NewJob,
+    NodeReader,
     StorageLimits,
-    Store,
 )
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -64,6 +68,11 @@ EAGER_GUARD_SIZE = 20
 
 BATCH_SLICE = 200
 """Jobs validated before yielding to the event loop: about 2 ms."""
+
+
+class _Store(
+    ChildReader, DocumentStore, JobStore, MonitorDefinitionStore, NodeReader, Protocol
+): ...
 
 
 class SavedJob(Value, frozen=True, kw_only=True):
@@ -94,7 +103,7 @@ class JobCreator(ScopedService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         bus: Bus,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
@@ -466,7 +475,7 @@ def _strip_batch_prefix(error: InvalidInput) -> InvalidInput:
 
 
 def make_job_writer(
-    store: Store, limits: StorageLimits, namespace_limits: LimitCache | None = None
+    store: JobStore, limits: StorageLimits, namespace_limits: LimitCache | None = None
 ) -> GroupCommit[JobBatch, IdempotentRequest | None]:
     """Create a writer that combines concurrent job creations into shared transactions."""
 

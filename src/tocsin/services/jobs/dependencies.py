@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
-from typing import Any
+from typing import Any, Protocol
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
@@ -28,7 +28,7 @@ from tocsin.services.common.validation import add_problem
 from tocsin.services.jobs.frequency import require_min_interval
 from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.services.jobs.targets.base import Problems
-from tocsin.store.port import Store
+from tocsin.store.port import ChildReader, JobStore, MonitorDefinitionStore
 
 MAX_LISTED_CHILDREN = 200
 
@@ -37,6 +37,9 @@ MAX_CYCLE_SEARCHES = 100
 
 _NAME = re.compile(NAME_PATTERN)
 _FORMS = "must be a job's name, {monitor: NAME} or {monitor: NAME, on: missed}"
+
+
+class _Store(ChildReader, JobStore, MonitorDefinitionStore, Protocol): ...
 
 
 def read_after(entries: Sequence[object] | None, problems: Problems) -> tuple[Parent, ...]:
@@ -107,7 +110,7 @@ class Relatives:
 class ParentFinder:
     """Finds the parents that definitions name, for one caller and request."""
 
-    def __init__(self, store: Store, scope: CallerScope, new: Iterable[Job] = ()) -> None:
+    def __init__(self, store: _Store, scope: CallerScope, new: Iterable[Job] = ()) -> None:
         self._store = store
         self._scope = scope
         self._found: dict[tuple[SubjectKind, str], Job | Monitor | None] = {}

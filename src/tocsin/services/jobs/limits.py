@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Self
+from typing import Annotated, Protocol, Self
 
 from msgspec.structs import replace
 from pydantic import Field, with_config
@@ -13,17 +13,25 @@ from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.schedule import Schedule
-from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
+from tocsin.services.common.documents import (
+    READ_ONLY,
+    ConfigurationStore,
+    DocumentContent,
+    DocumentService,
+)
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.jobs.frequency import LOWEST_MIN_INTERVAL, require_min_interval
-from tocsin.store.port import DocumentStore, Store
+from tocsin.store.port import DocumentStore, JobStore
 from tocsin.store.port.documents import Document, DocumentKind
 
 MAX_AGE: Millis = 2 * SECOND
 """How long a node may miss a limit that was changed through another node."""
+
+
+class _Store(ConfigurationStore, JobStore, Protocol): ...
 
 
 @with_config(STRICT)
@@ -91,7 +99,7 @@ class LimitCache:
         self._generation += 1
 
 
-class LimitService(DocumentService):
+class LimitService(DocumentService[_Store]):
     """Stores each namespace's limits under its name. They belong to the whole installation."""
 
     kind = DocumentKind.LIMIT
@@ -99,7 +107,7 @@ class LimitService(DocumentService):
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         cache: LimitCache,

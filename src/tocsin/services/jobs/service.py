@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import replace
-from typing import Any, Self, TypeAlias
+from typing import Any, Protocol, Self, TypeAlias
 
 from msgspec import structs
 
@@ -50,7 +50,21 @@ from tocsin.services.jobs.stream import JobStream
 from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.vault import Vault
-from tocsin.store.port import JobQuery, JobView, Page, StorageLimits, Store
+from tocsin.store.port import (
+    AuditStore,
+    CancellationStore,
+    ChildReader,
+    DocumentStore,
+    JobAlertStore,
+    JobQuery,
+    JobStore,
+    JobView,
+    MonitorDefinitionStore,
+    NodeReader,
+    Page,
+    RunnerStore,
+    StorageLimits,
+)
 from tocsin.store.port.documents import DocumentKind
 
 TRIES = 20
@@ -69,13 +83,27 @@ _EDIT_ACTIONS = {"paused": "job.pause", "resumed": "job.resume"}
 Decider: TypeAlias = Callable[[JobView, Millis], Awaitable[JobChange | None]]
 
 
-class JobService(AuditedService):
+class _Store(
+    AuditStore,
+    CancellationStore,
+    ChildReader,
+    DocumentStore,
+    JobAlertStore,
+    JobStore,
+    MonitorDefinitionStore,
+    NodeReader,
+    RunnerStore,
+    Protocol,
+): ...
+
+
+class JobService(AuditedService[_Store]):
     """Creates, finds and changes jobs, validating their JSON definitions."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         bus: Bus,
         now: Callable[[], Millis],
         new_id: Callable[[], str],

@@ -19,7 +19,7 @@ from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.common.store_metadata import SAMPLED_UNTIL
 from tocsin.services.jobs.creation import EnsureSigning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
-from tocsin.store.port import Claim, Store
+from tocsin.store.port import AuditStore, Claim, MetadataReader
 
 MAX_TIMEOUT: Millis = 30 * SECOND
 """The maximum duration of a trial, regardless of the target's timeout."""
@@ -29,6 +29,9 @@ MAX_TRIALS = 4
 
 MAX_TRIALS_PER_KEY = 2
 """Maximum concurrent trials per key."""
+
+
+class _Store(AuditStore, MetadataReader, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -75,7 +78,7 @@ class SentRequest:
     """Whether the job still has the version that the execution was planned with."""
 
 
-class TrialService(AuditedService):
+class TrialService(AuditedService[_Store]):
     """Makes test calls to the targets of unsaved jobs, without storing or counting the results.
 
     Test calls are recorded in the audit log, because they use real secrets.
@@ -88,7 +91,7 @@ class TrialService(AuditedService):
         render: RequestRenderer,
         now: Callable[[], Millis],
         defaults: JobDefaults,
-        store: Store,
+        store: _Store,
         new_id: Callable[[], str],
         ensure_signing: EnsureSigning,
     ) -> None:

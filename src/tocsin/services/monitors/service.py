@@ -3,7 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, TypeAlias
+from typing import Any, Protocol, TypeAlias
 from uuid import uuid4
 
 from tocsin.domain.access import Action
@@ -27,10 +27,31 @@ from tocsin.services.common.validation import require_object
 from tocsin.services.common.versions import VersionCondition, require_version
 from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
-from tocsin.store.port import Page, Store
+from tocsin.store.port import (
+    AuditStore,
+    ChildReader,
+    DocumentStore,
+    JobStore,
+    KeyReader,
+    MonitorDefinitionStore,
+    NodeReader,
+    Page,
+)
 from tocsin.store.port.monitors import HealthCount, MonitorEdit, MonitorQuery, MonitorWithState
 
 Decision: TypeAlias = Callable[[MonitorWithState, Millis], tuple[Monitor, MonitorUpdate] | None]
+
+
+class _Store(
+    AuditStore,
+    ChildReader,
+    DocumentStore,
+    JobStore,
+    KeyReader,
+    MonitorDefinitionStore,
+    NodeReader,
+    Protocol,
+): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -41,13 +62,13 @@ class SavedMonitor:
     created: bool
 
 
-class MonitorService(AuditedService):
+class MonitorService(AuditedService[_Store]):
     """Creates, finds and changes monitors, validating their JSON definitions."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         max_monitors: int,

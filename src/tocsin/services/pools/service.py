@@ -3,7 +3,7 @@
 import re
 from collections.abc import Callable, Collection, Mapping, Sequence
 from difflib import get_close_matches
-from typing import Any
+from typing import Any, Protocol
 
 from typing_extensions import override
 
@@ -15,12 +15,12 @@ from tocsin.domain.formats import Feature
 from tocsin.domain.instant import DAY, SECOND, Millis, format_optional
 from tocsin.domain.job import Json
 from tocsin.domain.pools import DEFAULT_MAX_WAIT
-from tocsin.services.common.documents import DocumentContent, DocumentService
+from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.pools.schemas import READ_ONLY, PoolIn
-from tocsin.store.port import DocumentStore, Store
+from tocsin.store.port import DocumentStore, PoolStore
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.pools import PoolEntry, PoolUsage
 
@@ -31,14 +31,17 @@ _PAUSE = Feature(4, "pool", "paused")
 _PURGE = Feature(4, "execution", "reason=purged")
 
 
-class PoolService(DocumentService):
+class _Store(ConfigurationStore, PoolStore, Protocol): ...
+
+
+class PoolService(DocumentService[_Store]):
     """Stores, pauses and purges pools, and lists their running and waiting executions."""
 
     kind = DocumentKind.POOL
     response_fields = READ_ONLY | {"paused", "held_until"}
 
     def __init__(
-        self, *, store: Store, bus: Bus, now: Callable[[], Millis], new_id: Callable[[], str]
+        self, *, store: _Store, bus: Bus, now: Callable[[], Millis], new_id: Callable[[], str]
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._bus = bus

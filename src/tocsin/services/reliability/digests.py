@@ -1,7 +1,7 @@
 """Reliability digests: a weekly or monthly report, sent to a channel."""
 
 from collections.abc import Iterable
-from typing import Annotated, Final, Literal, Required
+from typing import Annotated, Final, Literal, Protocol, Required
 
 from pydantic import Field, with_config
 from typing_extensions import override
@@ -11,16 +11,21 @@ from tocsin.domain.references import Reference
 from tocsin.services.alerts.report_channels import require_report_channel
 from tocsin.services.common.documents import (
     READ_ONLY,
+    ConfigurationStore,
     DocumentContent,
     DocumentService,
     NameField,
 )
 from tocsin.services.common.schemas import Tag
 from tocsin.services.common.validation import STRICT, validate_input
+from tocsin.store.port import DeliveryStore
 from tocsin.store.port.documents import Document, DocumentKind
 
 DEFAULT_TITLE: Final = "Reliability report"
 """Stored with each digest, so another default would appear as a change in every plan."""
+
+
+class _Store(ConfigurationStore, DeliveryStore, Protocol): ...
 
 
 @with_config(STRICT)
@@ -39,7 +44,7 @@ class DigestIn(NameField, total=False):
     enabled: Annotated[bool | None, Field(description="By default true.")]
 
 
-class DigestService(DocumentService):
+class DigestService(DocumentService[_Store]):
     """Validates and stores reliability digests."""
 
     kind = DocumentKind.DIGEST

@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Annotated, Any
+from typing import Annotated, Any, Protocol
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
@@ -26,7 +26,14 @@ from tocsin.services.runners.registry import (
     read_labels,
     require_right_to_allow,
 )
-from tocsin.store.port import JobQuery, Store
+from tocsin.store.port import (
+    AuditStore,
+    DocumentStore,
+    JobQuery,
+    JobStore,
+    NodeReader,
+    RunnerReader,
+)
 from tocsin.store.port.documents import Document, DocumentKind
 
 DEFAULT_LIFETIME: Millis = HOUR
@@ -35,6 +42,9 @@ MAX_TOKENS = 100
 """Unexpired tokens per namespace."""
 
 _KIND = DocumentKind.ENROLMENT_TOKEN
+
+
+class _Store(AuditStore, DocumentStore, JobStore, NodeReader, RunnerReader, Protocol): ...
 
 
 @with_config(STRICT)
@@ -59,13 +69,13 @@ class EnrolmentToken:
     hash: str
 
 
-class EnrolmentService(AuditedService):
+class EnrolmentService(AuditedService[_Store]):
     """Creates and revokes enrolment tokens, and registers the hosts that present one."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         runners: RunnerService,

@@ -2,7 +2,7 @@
 
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Annotated, Any, Required
+from typing import Annotated, Any, Protocol, Required
 
 from msgspec.structs import replace
 from pydantic import Field, with_config
@@ -28,7 +28,7 @@ from tocsin.services.common.upgrades import UpgradeGuard, require_format
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.runners.schedules import ScheduleService
-from tocsin.store.port import Store
+from tocsin.store.port import AuditStore, NodeReader, RunnerStore
 
 MAX_RUNNERS = 10_000
 """Per namespace; the list is not paginated."""
@@ -40,6 +40,9 @@ Labels = Annotated[
 AllowSchedules = Annotated[
     bool, Field(description="Whether the schedules in the runner's file become jobs.")
 ]
+
+
+class _Store(AuditStore, NodeReader, RunnerStore, Protocol): ...
 
 
 @with_config(STRICT)
@@ -67,13 +70,13 @@ class RunnerWithKey:
     key: str
 
 
-class RunnerService(AuditedService):
+class RunnerService(AuditedService[_Store]):
     """Manages runners, and calls ``changed`` when one is removed, relabelled or given a new key."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         changed: Callable[[Runner], None],

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from typing import Protocol
 
 from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.credentials import Credential
@@ -31,7 +32,13 @@ from tocsin.services.secrets.schemas import (
     SecretIn,
 )
 from tocsin.services.secrets.vault import Vault, encryption_context
-from tocsin.store.port import Store, StoredSecret
+from tocsin.store.port import (
+    AuditStore,
+    DocumentStore,
+    NodeReader,
+    SecretStore,
+    StoredSecret,
+)
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.secrets import EXTERNAL
 
@@ -42,6 +49,9 @@ MAX_OVERLAP: Millis = 30 * DAY
 DEFAULT_OVERLAP: Millis = DAY
 
 SIGNING_BYTES = 32
+
+
+class _Store(AuditStore, DocumentStore, NodeReader, SecretStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -73,13 +83,13 @@ class SigningView:
     """Whether its value was shown, which happens once."""
 
 
-class SecretService(AuditedService):
+class SecretService(AuditedService[_Store]):
     """Sets, lists and deletes secrets, and the signing keys of namespaces."""
 
     def __init__(
         self,
         *,
-        store: Store,
+        store: _Store,
         vault: Vault,
         cipher: Cipher | None,
         now: Callable[[], Millis],
