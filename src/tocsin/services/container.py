@@ -2,7 +2,6 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, cast
 
 from tocsin.cluster.bus import Bus
 from tocsin.domain.access import Action
@@ -46,7 +45,7 @@ from tocsin.services.monitors.service import MonitorService
 from tocsin.services.pools.service import PoolService
 from tocsin.services.reliability.digests import DigestService
 from tocsin.services.reliability.service import ReliabilityService
-from tocsin.services.resources.draft import DraftStore, DraftVault
+from tocsin.services.resources.draft import DraftStore, DraftVault, ResourceStore
 from tocsin.services.resources.owners import OwnerService
 from tocsin.services.runners.enrolment import EnrolmentService
 from tocsin.services.runners.polls import RunnerPolls
@@ -65,11 +64,29 @@ from tocsin.services.stats.timeline_periods import TimelinePeriodService
 from tocsin.store.port import StorageLimits, Store
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
-class Services:
-    """The container of all services."""
+@dataclass(frozen=True, kw_only=True)
+class ResourceServices:
+    """The services that save and delete resources, and so also work on a draft."""
 
     jobs: JobService
+    monitors: MonitorService
+    secrets: SecretService
+    credentials: CredentialService
+    calendars: CalendarService
+    pools: PoolService
+    limits: LimitService
+    channels: ChannelService
+    rules: RuleService
+    silences: SilenceService
+    boards: BoardService
+    digests: DigestService
+    owners: OwnerService
+
+
+@dataclass(frozen=True, kw_only=True)
+class Services(ResourceServices):
+    """The container of all services."""
+
     executions: ExecutionService
     hooks: HookService
     deferred: DeferredService
@@ -90,12 +107,6 @@ class Services:
     keys: KeyService
     user_sessions: UserSessionService
     audit: AuditService
-    secrets: SecretService
-    credentials: CredentialService
-    pools: PoolService
-    calendars: CalendarService
-    limits: LimitService
-    monitors: MonitorService
     reports: ReportService
     schedulers: RegistrationService
     incidents: IncidentService
@@ -103,17 +114,11 @@ class Services:
     incident_timeline: IncidentTimelineService
     search: SearchService
     pings: PingService
-    channels: ChannelService
-    rules: RuleService
-    silences: SilenceService
     quick_silences: QuickSilenceService
     active_silences: ActiveSilenceService
-    boards: BoardService
-    digests: DigestService
     reliability: ReliabilityService
-    owners: OwnerService
     alert_stats: AlertStatsService
-    draft: Callable[[CallerScope], "Services"]
+    draft: Callable[[CallerScope], ResourceServices]
     """Builds services whose writes to a caller's namespace stay in memory."""
 
 
@@ -155,39 +160,67 @@ def make_services(
     ``call`` makes a job's test call, and ``render`` shows its request with secrets masked.
     ``retention`` is how long finished executions are kept.
     """
-    arguments: dict[str, Any] = dict(locals())  # A draft must get each of them.
     catalog = credentials or CredentialCatalog(store)
-
-    def draft(scope: CallerScope) -> Services:
-        written = DraftStore(store, scope.namespace, now)
-        drafted = cast("Store", written)
-        may_define = scope.grant.allows(Action.DEFINE)
-        replaced: dict[str, Any] = {
-            "store": drafted,
-            "bus": Bus(),
-            "vault": DraftVault(
-                vault, written, store=drafted, cipher=cipher, now=now, with_values=may_define
-            ),
-            "credentials": catalog.for_store(drafted),
-        }
-        return make_services(**(arguments | replaced))
-
     new_id = Uuid7(now)
-    secrets = SecretService(store=store, vault=vault, cipher=cipher, now=now, new_id=new_id)
-    monitors = MonitorService(store=store, now=now, new_id=new_id, max_monitors=max_monitors)
+
+    def make_resource_services(
+        store: ResourceStore, bus: Bus, vault: Vault, catalog: CredentialCatalog
+    ) -> ResourceServices:
+        secrets = SecretService(store=store, vault=vault, cipher=cipher, now=now, new_id=new_id)
+        jobs = JobService(
+            store=store,
+            bus=bus,
+            now=now,
+            new_id=new_id,
+            limits=limits,
+            defaults=defaults,
+            max_batch=max_batch,
+            vault=vault,
+            ensure_signing=secrets.ensure_signing_key,
+        )
+        return ResourceServices(
+            jobs=jobs,
+            monitors=MonitorService(store=store, now=now, new_id=new_id, max_monitors=max_monitors),
+            secrets=secrets,
+            credentials=CredentialService(
+                store=store,
+                now=now,
+                new_id=new_id,
+                vault=vault,
+                catalog=catalog,
+                check_host=defaults.check_host,
+            ),
+            calendars=CalendarService(store=store, now=now, new_id=new_id),
+            pools=PoolService(store=store, bus=bus, now=now, new_id=new_id),
+            limits=LimitService(store=store, now=now, new_id=new_id, cache=jobs.namespace_limits),
+            channels=ChannelService(
+                store=store,
+                now=now,
+                new_id=new_id,
+                kinds=channels.kinds,
+                described=channels.described,
+                cipher=cipher,
+                vault=vault,
+                test=channels.test,
+                timezone=channels.timezone,
+            ),
+            rules=RuleService(store=store, now=now, new_id=new_id),
+            silences=SilenceService(store=store, now=now, new_id=new_id),
+            boards=BoardService(store=store, now=now, new_id=new_id),
+            digests=DigestService(store=store, now=now, new_id=new_id),
+            owners=OwnerService(store=store, now=now, new_id=new_id),
+        )
+
+    def draft(scope: CallerScope) -> ResourceServices:
+        drafted = DraftStore(store, scope.namespace, now)
+        may_define = scope.grant.allows(Action.DEFINE)
+        secrets = DraftVault(vault, drafted, cipher=cipher, now=now, with_values=may_define)
+        return make_resource_services(drafted, Bus(), secrets, catalog.for_store(drafted))
+
+    stored = make_resource_services(store, bus, vault, catalog)
+    jobs, monitors = stored.jobs, stored.monitors
     incidents = IncidentService(store=store, now=now, new_id=new_id)
     ingester = ReportIngester(store, now)
-    jobs = JobService(
-        store=store,
-        bus=bus,
-        now=now,
-        new_id=new_id,
-        limits=limits,
-        defaults=defaults,
-        max_batch=max_batch,
-        vault=vault,
-        ensure_signing=secrets.ensure_signing_key,
-    )
     executions = ExecutionService(store=store, bus=bus, now=now, new_id=new_id)
     deferred = DeferredService(store=store, bus=bus, now=now, vault=vault, cipher=cipher)
     polls = RunnerPolls(store=store, bus=bus, deferred=deferred, now=now)
@@ -206,7 +239,7 @@ def make_services(
     )
     retry_scheduler = RetryScheduler(store=store, executions=executions, now=now)
     return Services(
-        jobs=jobs,
+        **vars(stored),
         executions=executions,
         hooks=HookService(store=store, bus=bus, executions=executions, now=now, new_id=new_id),
         deferred=deferred,
@@ -228,7 +261,7 @@ def make_services(
             defaults=defaults,
             store=store,
             new_id=new_id,
-            ensure_signing=secrets.ensure_signing_key,
+            ensure_signing=stored.secrets.ensure_signing_key,
         ),
         stats=StatsService(store=store, now=now, limits=limits, degraded_ratio=degraded_ratio),
         insights=JobHistoryService(store=store, now=now, retention=retention),
@@ -239,19 +272,6 @@ def make_services(
         keys=KeyService(store=store, now=now, new_id=new_id, forget=forget_keys, rate=rate),
         user_sessions=UserSessionService(store=store, now=now, new_id=new_id, forget=forget_keys),
         audit=AuditService(store=store),
-        secrets=secrets,
-        credentials=CredentialService(
-            store=store,
-            now=now,
-            new_id=new_id,
-            vault=vault,
-            catalog=catalog,
-            check_host=defaults.check_host,
-        ),
-        calendars=CalendarService(store=store, now=now, new_id=new_id),
-        pools=PoolService(store=store, bus=bus, now=now, new_id=new_id),
-        limits=LimitService(store=store, now=now, new_id=new_id, cache=jobs.namespace_limits),
-        monitors=monitors,
         reports=ReportService(monitors=monitors, ingester=ingester, now=now, new_id=new_id),
         schedulers=RegistrationService(
             store=store, monitors=monitors, ingester=ingester, now=now, new_id=new_id
@@ -270,25 +290,9 @@ def make_services(
         ),
         incident_timeline=IncidentTimelineService(store=store, incidents=incidents),
         search=SearchService(store=store),
-        channels=ChannelService(
-            store=store,
-            now=now,
-            new_id=new_id,
-            kinds=channels.kinds,
-            described=channels.described,
-            cipher=cipher,
-            vault=vault,
-            test=channels.test,
-            timezone=channels.timezone,
-        ),
-        rules=RuleService(store=store, now=now, new_id=new_id),
-        silences=SilenceService(store=store, now=now, new_id=new_id),
         quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),
-        boards=BoardService(store=store, now=now, new_id=new_id),
-        digests=DigestService(store=store, now=now, new_id=new_id),
         reliability=ReliabilityService(store=store, now=now, jobs=jobs, monitors=monitors),
-        owners=OwnerService(store=store, now=now, new_id=new_id),
         draft=draft,
         alert_stats=AlertStatsService(store=store, now=now),
     )

@@ -23,7 +23,7 @@ from tocsin.node.tls import ServerTls
 from tocsin.services.access.sign_in import SignInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.store.port import Store
+from tocsin.store.port import SecretStore, Store
 from tocsin.store.sqlite import SqliteStore
 
 
@@ -91,7 +91,7 @@ async def _open_store(settings: Settings, stack: AsyncExitStack) -> Store | None
     return None
 
 
-async def _has_master_key(settings: Settings, store: Store) -> bool:
+async def _has_master_key(settings: Settings, store: SecretStore) -> bool:
     """Return ``False`` if a node would create the key's file, which the checks must not do."""
     path = databases.sqlite_path(settings.database)
     if settings.secret_key or settings.secret_key_file or not path:

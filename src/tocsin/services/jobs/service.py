@@ -62,7 +62,8 @@ from tocsin.store.port import (
     MonitorDefinitionStore,
     NodeReader,
     Page,
-    RunnerStore,
+    RunnerDeletionStore,
+    RunnerReader,
     StorageLimits,
 )
 from tocsin.store.port.documents import DocumentKind
@@ -92,7 +93,8 @@ class _Store(
     JobStore,
     MonitorDefinitionStore,
     NodeReader,
-    RunnerStore,
+    RunnerDeletionStore,
+    RunnerReader,
     Protocol,
 ): ...
 

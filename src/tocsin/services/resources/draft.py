@@ -6,7 +6,7 @@ validation, and sees what it has written before.
 
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import NoReturn, Protocol
 
 from typing_extensions import override
 
@@ -19,15 +19,27 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.references import job_references
 from tocsin.domain.resources import JOB, MONITOR, DocumentKind
 from tocsin.domain.secret_sources import SecretSource
+from tocsin.services.common.documents import ConfigurationStore
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import DecryptedSecret, Vault
 from tocsin.store.port import (
+    CancellationStore,
+    ChildReader,
     CreateOutcome,
+    DeliveryStore,
+    JobAlertStore,
     JobBatch,
+    JobStore,
     JobView,
+    KeyReader,
+    MetadataReader,
+    MonitorDefinitionStore,
     Node,
+    PoolStore,
+    RunnerDeletionStore,
+    RunnerReader,
+    SecretStore,
     StorageLimits,
-    Store,
     StoredSecret,
 )
 from tocsin.store.port.documents import Document, ResourceUser
@@ -39,17 +51,33 @@ from tocsin.store.port.monitors import (
     require_monitor_capacity,
 )
 
-_READS = ("get_", "find_", "list_", "count_", "last_", "failing_", "pool_usage")
-"""How the names of the store methods begin that a draft passes on. They write nothing."""
+
+class ResourceStore(
+    ConfigurationStore,
+    CancellationStore,
+    ChildReader,
+    DeliveryStore,
+    JobAlertStore,
+    JobStore,
+    KeyReader,
+    MetadataReader,
+    MonitorDefinitionStore,
+    PoolStore,
+    RunnerDeletionStore,
+    RunnerReader,
+    SecretStore,
+    Protocol,
+):
+    """What the services that save and delete resources need, from the store or from a draft."""
 
 
 class DraftStore:
-    """The part of ``Store`` that saving and deleting resources needs, with its constraints.
+    """A ``ResourceStore`` that keeps its writes in memory, with the constraints of the database.
 
     A job is written at most once, so only the reads that its children make return the written one.
     """
 
-    def __init__(self, store: Store, namespace: str, now: Callable[[], Millis]) -> None:
+    def __init__(self, store: ResourceStore, namespace: str, now: Callable[[], Millis]) -> None:
         self._store = store
         self._namespace = namespace
         self._now = now
@@ -74,11 +102,43 @@ class DraftStore:
         """The id of the monitor that now holds a ping id which the draft assigned or released."""
         self._monitor_count: int | None = None
 
-    def __getattr__(self, name: str) -> Any:
-        """Pass a read on to the store, and reject a write that a draft does not imitate."""
-        if not name.startswith(_READS):
-            raise AttributeError(f"a draft has no {name}; add it to {type(self).__name__}")
-        return getattr(self._store, name)
+        # These reads return the stored state, without the draft's writes.
+        self.count_monitors = store.count_monitors
+        self.failing_channels = store.failing_channels
+        self.find_by_ping_ids = store.find_by_ping_ids
+        self.find_by_scheduler_id = store.find_by_scheduler_id
+        self.find_by_slug = store.find_by_slug
+        self.find_finished_jobs = store.find_finished_jobs
+        self.find_request = store.find_request
+        self.find_runners = store.find_runners
+        self.get_jobs = store.get_jobs
+        self.get_metadata = store.get_metadata
+        self.last_deliveries = store.last_deliveries
+        self.last_planned_fire = store.last_planned_fire
+        self.list_actions = store.list_actions
+        self.list_audit = store.list_audit
+        self.list_deliveries = store.list_deliveries
+        self.list_ended_pauses = store.list_ended_pauses
+        self.list_jobs = store.list_jobs
+        self.list_keys = store.list_keys
+        self.list_monitors = store.list_monitors
+        self.list_pauses = store.list_pauses
+        self.list_reports = store.list_reports
+        self.list_runners = store.list_runners
+        self.list_scheduled_jobs = store.list_scheduled_jobs
+        self.list_transitions = store.list_transitions
+        self.load_report_body = store.load_report_body
+        self.pool_entries = store.pool_entries
+        self.pool_usage = store.pool_usage
+        self.pool_wait = store.pool_wait
+        self.secrets_fingerprint = store.secrets_fingerprint
+        self.storage_usage = store.storage_usage
+
+    async def _reject_write(self, *_args: object, **_options: object) -> NoReturn:
+        raise NotImplementedError("a draft does not imitate this write; add it to DraftStore")
+
+    add_audit = add_delivery = cancel_executions = create_jobs = _reject_write
+    delete_runner = purge_pool = rewind = set_job_aside = _reject_write
 
     async def nodes(self) -> Sequence[Node]:
         """List the nodes, which are read once."""
@@ -94,7 +154,9 @@ class DraftStore:
             self._documents.setdefault(kind, {one.name: one for one in stored})
         return self._documents[kind]
 
-    async def list_documents(self, namespace: str, *kinds: DocumentKind) -> Sequence[Document]:
+    async def list_documents(
+        self, namespace: str | None, *kinds: DocumentKind
+    ) -> Sequence[Document]:
         """List the draft's documents, or the installation's, by kind and name."""
         if namespace != self._namespace:
             return await self._store.list_documents(namespace, *kinds)
@@ -107,12 +169,16 @@ class DraftStore:
         return True
 
     async def delete_document(
-        self, kind: DocumentKind, _namespace: str, name: str, **_: object
+        self,
+        kind: DocumentKind,
+        namespace: str,  # noqa: ARG002
+        name: str,
+        **_: object,
     ) -> bool:
         """Delete a document; return whether it existed."""
         return (await self._documents_of(kind)).pop(name, None) is not None
 
-    async def set_pool_paused(self, _namespace: str, _name: str, **_: object) -> None:
+    async def set_pool_paused(self, namespace: str, name: str, **_: object) -> None:
         """Do nothing, because no later step depends on a pool's pause."""
 
     # --- secrets
@@ -128,7 +194,7 @@ class DraftStore:
         self.secrets[secret.name] = secret
         return True
 
-    async def delete_secret(self, _namespace: str, name: str, **_: object) -> bool:
+    async def delete_secret(self, namespace: str, name: str, **_: object) -> bool:  # noqa: ARG002
         """Delete a secret."""
         self.secrets[name] = None
         return True
@@ -296,12 +362,11 @@ class DraftVault(Vault):
         vault: Vault,
         draft: DraftStore,
         *,
-        store: Store,
         cipher: Cipher | None,
         now: Callable[[], Millis],
         with_values: bool,
     ) -> None:
-        super().__init__(store=store, cipher=cipher, now=now)
+        super().__init__(store=draft, cipher=cipher, now=now)
         self.external = vault.external
         self._vault = vault
         self._written = draft.secrets

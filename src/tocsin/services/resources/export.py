@@ -10,7 +10,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.resources import JOB, SECRET, plural
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import Services
+from tocsin.services.container import ResourceServices
 from tocsin.services.resources.handlers import make_handlers
 from tocsin.services.resources.ownership import Ownership
 from tocsin.services.resources.steps import Handler, cooperatively
@@ -28,7 +28,7 @@ class Export:
 
 
 async def export_resources(
-    services: Services, scope: CallerScope, owner: str | None, now: Millis
+    services: ResourceServices, scope: CallerScope, owner: str | None, now: Millis
 ) -> Export:
     """Export what the caller can see, or only one owner's resources; raises ``NotFound``."""
     if owner is not None:

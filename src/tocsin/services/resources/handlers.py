@@ -5,7 +5,7 @@ from typing import Any, TypeAlias
 
 from tocsin.domain.resources import JOB, KINDS, MONITOR, SECRET, DocumentKind
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import Services
+from tocsin.services.container import ResourceServices
 from tocsin.services.resources.configuration import (
     CalendarHandler,
     ChannelHandler,
@@ -28,7 +28,7 @@ _SPECIAL: Mapping[str, type[Handler[Any]]] = {
 }
 
 
-def make_handlers(services: Services, scope: CallerScope) -> Handlers:
+def make_handlers(services: ResourceServices, scope: CallerScope) -> Handlers:
     """Return a handler for each kind that the caller can see, in the order of creation."""
     handlers = (_SPECIAL.get(kind, DocumentHandler)(kind, services, scope) for kind in KINDS)
     return {one.kind: one for one in handlers if one.has_tags or scope.sees_all_jobs}

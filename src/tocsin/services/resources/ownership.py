@@ -7,7 +7,7 @@ from typing import Any, Self, TypeAlias, cast
 from tocsin.domain.errors import Conflict
 from tocsin.domain.resources import plural
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import Services
+from tocsin.services.container import ResourceServices
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Difference, Resource, Step, StepAction
 
@@ -32,7 +32,7 @@ class Ownership:
                 self._others[key].append(name)
 
     @classmethod
-    async def load(cls, services: Services, scope: CallerScope, owner: str | None) -> Self:
+    async def load(cls, services: ResourceServices, scope: CallerScope, owner: str | None) -> Self:
         """Read the records. A key that is limited to tags sees none."""
         records: dict[str, set[ResourceKey]] = {}
         for one in await services.owners.with_scope(scope).list() if scope.sees_all_jobs else ():
@@ -108,7 +108,7 @@ class Ownership:
         return None
 
     async def save(
-        self, services: Services, scope: CallerScope, steps: Sequence[Step[Any]]
+        self, services: ResourceServices, scope: CallerScope, steps: Sequence[Step[Any]]
     ) -> bool:
         """Record the outcome of the steps; return whether that changed a record."""
         if self._owner is None:

@@ -8,7 +8,7 @@ from tocsin.domain.access import Action
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, TocsinError
 from tocsin.domain.resources import KINDS, DocumentKind, plural
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import Services
+from tocsin.services.container import ResourceServices, Services
 from tocsin.services.resources.breakage import find_breaking_steps
 from tocsin.services.resources.differences import find_differences
 from tocsin.services.resources.handlers import Handlers, make_handlers
@@ -185,7 +185,9 @@ class Planner:
             != (step.before.version if step.before else 0)
         }
 
-    async def _find_warnings(self, steps: Sequence[Step[Any]], draft: Services) -> list[str]:
+    async def _find_warnings(
+        self, steps: Sequence[Step[Any]], draft: ResourceServices
+    ) -> list[str]:
         if not self._scope.sees_all_jobs:
             return []
         warnings = []

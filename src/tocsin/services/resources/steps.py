@@ -20,7 +20,7 @@ from tocsin.domain.references import Reference
 from tocsin.domain.resources import KINDS
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.versions import VersionCondition
-from tocsin.services.container import Services
+from tocsin.services.container import ResourceServices
 
 T = TypeVar("T")
 
@@ -111,7 +111,7 @@ class Handler(ABC, Generic[T]):
     has_tags: ClassVar[bool] = False
     """Whether keys that are limited to tags can use this kind."""
 
-    def __init__(self, kind: str, services: Services, scope: CallerScope) -> None:
+    def __init__(self, kind: str, services: ResourceServices, scope: CallerScope) -> None:
         self.kind = kind
         self._services = services
         self._scope = scope

@@ -60,7 +60,7 @@ from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.pools import PoolStore
 from tocsin.store.port.reliability import ReliabilityStore
 from tocsin.store.port.requests import IdempotentRequest
-from tocsin.store.port.runners import RunnerReader, RunnerStore
+from tocsin.store.port.runners import RunnerDeletionStore, RunnerReader, RunnerStore
 from tocsin.store.port.search import SearchStore
 from tocsin.store.port.secrets import SecretStore, StoredSecret
 
@@ -116,6 +116,7 @@ __all__ = [
     "Rescuer",
     "RewindPlanner",
     "RewindResult",
+    "RunnerDeletionStore",
     "RunnerReader",
     "RunnerStore",
     "ScheduledJobList",

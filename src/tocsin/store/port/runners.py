@@ -22,7 +22,24 @@ class RunnerReader(Protocol):
         """Look up runners by the hashes of their keys, and return them keyed by hash."""
 
 
-class RunnerStore(RunnerReader, Protocol):
+class RunnerDeletionStore(Protocol):
+    """The deletion of a runner together with its jobs."""
+
+    async def delete_runner(
+        self,
+        namespace: str,
+        name: str,
+        *,
+        deletions: Sequence[JobChange] = (),
+        audit: Sequence[AuditEntry] = (),
+    ) -> Mapping[str, Sequence[Execution]]:
+        """Delete a runner and its jobs; return the executions that this ended, by job id.
+
+        Raises ``Conflict``, and changes nothing, if a job has changed or has another child.
+        """
+
+
+class RunnerStore(RunnerReader, RunnerDeletionStore, Protocol):
     """Storage for registered runners, the programs that execute commands on users' hosts."""
 
     async def count_runners(self, namespace: str) -> int:
@@ -56,19 +73,6 @@ class RunnerStore(RunnerReader, Protocol):
         self, namespace: str, name: str, at: Millis | None, *, audit: Sequence[AuditEntry] = ()
     ) -> Runner | None:
         """Drain a runner as of ``at``, or resume it with ``None``; ``None`` if it is unknown."""
-
-    async def delete_runner(
-        self,
-        namespace: str,
-        name: str,
-        *,
-        deletions: Sequence[JobChange] = (),
-        audit: Sequence[AuditEntry] = (),
-    ) -> Mapping[str, Sequence[Execution]]:
-        """Delete a runner and its jobs; return the executions that this ended, by job id.
-
-        Raises ``Conflict``, and changes nothing, if a job has changed or has another child.
-        """
 
     async def admit_runner(self, key_hash: str, host: RunnerHost, now: Millis) -> Runner | None:
         """Lock a runner, apply ``admit_instance``, and return it; ``None`` for an unknown key.
