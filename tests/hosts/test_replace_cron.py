@@ -110,6 +110,8 @@ def test_a_minutely_line_runs_once_across_the_move_a_reboot_and_the_undo(
     assert host.run("crontab -l").stdout == CRONTAB
     assert wait_for_tick(host)[-1] == "cron"
     assert trigger(server, "db-1.prune") == "succeeded"
+    assert wait_for_tick(host)[-1] == "cron"  # By now, a job that vanished would have alerted.
+    assert server.get("/jobs/db-1.tick")["status"] == "retired"
 
     host.run("sudo tocsin runner adopt --yes", user="admin", timeout=TIMEOUT)
     assert wait_for_tick(host)[-1] == "db-1.tick"

@@ -20,6 +20,7 @@ from tocsin.standalone.runner.environment import load_variables
 from tocsin.standalone.runner.failure import Failed, run_command
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.journal import ConnectionSettings
+from tocsin.standalone.runner.server import Unavailable
 from tocsin.standalone.runner.setup import Setup, add_setup_options
 from tocsin.standalone.runner.templates import CONFIG, KEY, UNIT, unit_allows_http
 
@@ -77,10 +78,7 @@ def _adopt(options: argparse.Namespace) -> None:
     if options.server or options.token or options.name:
         Setup(options).run()
     files = _lock_files()
-    load_variables(files.path)
-    allow_http = options.allow_http or unit_allows_http(Path(UNIT))
-    addresses = find_servers(options.server, files.config.servers, allow_http=allow_http)
-    server = Server(ConnectionSettings(addresses, "", KEY))
+    server = _connect(options, files)
     choices = {"variables": dict(options.set), "notify_output": options.notify_output}
     plans = plan_adoption(options.crontabs, choices, files, server)
     _print_plans(plans, moves="becomes the job {}", stays="stays in cron", runner=server.runner)
@@ -107,9 +105,21 @@ def _undo(options: argparse.Namespace) -> None:
     lines = [line for plan in plans for line in plan.moving]
     question = f"Give {_count(lines)} back to cron? Later edits and pauses will not apply there."
     if changed := _approve(plans, files, None if options.yes else question):
-        starts_at = move_to_cron(changed, files)
+        try:
+            server = _connect(options, files)
+        except (ConfigError, Failed, Unavailable) as error:
+            server = None
+            print(f"The jobs cannot be paused, so they may alert until you do that: {error}")
+        starts_at = move_to_cron(changed, files, server)
         print(f"Cron runs {_count(lines)} again from {_clock_time(starts_at)}.")
     _raise_if_any_failed(plans)
+
+
+def _connect(options: argparse.Namespace, files: ConfigFiles) -> Server:
+    load_variables(files.path)
+    allow_http = options.allow_http or unit_allows_http(Path(UNIT))
+    addresses = find_servers(options.server, files.config.servers, allow_http=allow_http)
+    return Server(ConnectionSettings(addresses, "", KEY))
 
 
 def _raise_if_any_failed(plans: Sequence[CrontabPlan]) -> None:

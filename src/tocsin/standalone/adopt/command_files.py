@@ -7,6 +7,7 @@ that resuming it does not run the line twice.
 from __future__ import annotations
 
 import json
+import re
 import time
 from pathlib import Path
 
@@ -35,6 +36,16 @@ def write_command(path: Path, crontab: HostCrontab, table: str, starts_at: int |
         instant = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(starts_at))
         table = instant.join(table.rsplit(STAGED_START, 1))
     write_private_file(path, f"{_header(crontab)}\n\n{table}".encode())
+
+
+def pause_command(files: ConfigFiles, command: str) -> None:
+    """Declare an adopted command's job paused, unless its file already says whether it is."""
+    if "paused" not in files.config.commands[command].job:
+        path = file_path(files, command)
+        text = re.sub(
+            rb"(?m)^\[commands\..*\n", rb"\g<0>paused = true\n", path.read_bytes(), count=1
+        )
+        write_private_file(path, text)
 
 
 def adopted_commands(files: ConfigFiles, crontab: HostCrontab) -> list[str]:

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from tocsin.files import write_private_file
-from tocsin.standalone.adopt.command_files import file_path, write_command
+from tocsin.standalone.adopt.command_files import file_path, pause_command, write_command
 from tocsin.standalone.adopt.crontabs import disable_lines, enable_lines
 from tocsin.standalone.adopt.plan import CrontabPlan
 from tocsin.standalone.adopt.server import Server
@@ -21,6 +21,8 @@ from tocsin.standalone.runner.files import ConfigFiles
 BACKUPS = Path("/var/backups/tocsin")
 
 STAGING_TIMEOUT = 30
+PAUSE_TIMEOUT = 8
+"""Seconds that the server has to store new jobs, and to pause those that go back."""
 
 FIRST_SECOND = 8
 """The second of a minute by which cron and the runner have started what was due in it."""
@@ -71,11 +73,21 @@ def move_to_runner(plans: Sequence[CrontabPlan], files: ConfigFiles, server: Ser
     return starts_at
 
 
-def move_to_cron(plans: Sequence[CrontabPlan], files: ConfigFiles) -> int:
+def move_to_cron(plans: Sequence[CrontabPlan], files: ConfigFiles, server: Server | None) -> int:
     """Give the planned lines back, and return the Unix time from which cron runs them."""
+    returned: list[str] = []
     with _between_minutes() as starts_at:
-        for plan in plans:
-            _give_back(plan, files, {*plan.staged, *_moving_commands([plan])})
+        try:
+            for plan in plans:
+                commands = {*plan.staged, *_moving_commands([plan])}
+                _enable_in_cron(plan, commands)
+                returned += commands
+            if server:  # It would warn about jobs that disappear while they are active.
+                for command in returned:
+                    pause_command(files, command)
+                server.confirm(files, returned, "paused", PAUSE_TIMEOUT)
+        finally:
+            _remove_files(files, returned)
     return starts_at
 
 
@@ -118,11 +130,18 @@ def _leave_in_cron(
 
 def _give_back(plan: CrontabPlan, files: ConfigFiles, commands: Collection[str]) -> None:
     """Let cron run these lines. This needs no server: a runner starts only what its files have."""
-    if not commands:
-        return
+    if commands:
+        _enable_in_cron(plan, commands)
+        _remove_files(files, commands)
+
+
+def _enable_in_cron(plan: CrontabPlan, commands: Collection[str]) -> None:
     text = plan.crontab.read()
     if (enabled := enable_lines(text, commands)) != text:
         plan.crontab.write(enabled)
+
+
+def _remove_files(files: ConfigFiles, commands: Collection[str]) -> None:
     for command in commands:
         file_path(files, command).unlink(missing_ok=True)
 
