@@ -34,7 +34,6 @@ pytest.register_assert_rewrite("tests.aged", "tests.api", "tests.cli", "tests.se
 
 Tocsin.forked = True
 
-SLOWER_STORES = ("postgres", "replicated")
 ON_EACH_STORE = ("tests/conformance/", "tests/api/", "tests/reliability/")
 
 pytest_plugins = ["tests.suite.plugin"]
@@ -52,12 +51,12 @@ def pytest_collection():
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Where each test runs on each store, `make test` takes a quarter of the slower stores."""
+    """Where each test runs on each store, `make test` takes a quarter of the replicated cases."""
     for item in items:
         params = item.callspec.params.values() if hasattr(item, "callspec") else ()
-        is_slower = any(one in SLOWER_STORES for one in params if isinstance(one, str))
+        is_replicated = "replicated" in (value for value in params if isinstance(value, str))
         is_matrix = item.nodeid.startswith(ON_EACH_STORE) and "state_machine" not in item.nodeid
-        if is_slower and is_matrix and not is_in_sample(item.nodeid, 4):
+        if is_replicated and is_matrix and not is_in_sample(item.nodeid, 4):
             item.add_marker(pytest.mark.exhaustive)
 
 

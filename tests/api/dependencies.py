@@ -7,13 +7,9 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS, serving
 from tests.support import build
-from tests.support.stores import InMemory, make_store
+from tests.support.stores import STORES, InMemory, make_store
 
 MONITORS = "/api/v1/monitors"
-STORES = [
-    "sqlite",
-    *(pytest.param(one, marks=pytest.mark.exhaustive) for one in ("postgres", "replicated")),
-]
 
 
 def instant(text):

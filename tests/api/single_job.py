@@ -3,16 +3,13 @@
 import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS, serving
-from tests.support.stores import InMemory, make_store
+from tests.support.stores import STORES, InMemory, make_store
 from tocsin.domain.instant import format_instant
 
 JOB = f"{JOBS}/job"
-FURTHER_STORES = [
-    pytest.param(kind, marks=pytest.mark.exhaustive) for kind in ("postgres", "replicated")
-]
 
 
-@pytest.fixture(params=["sqlite", *FURTHER_STORES])
+@pytest.fixture(params=STORES)
 async def api(request, tmp_path):
     if request.param == "sqlite":
         store = InMemory()

@@ -5,7 +5,7 @@ import pytest
 from tests.api.access import ADMIN, guarded
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support.build import HOUR, MINUTE, SECOND
-from tests.support.stores import InMemory, make_store
+from tests.support.stores import STORES, InMemory, make_store
 from tocsin.client import AsyncClient
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import format_instant
@@ -17,9 +17,6 @@ INCIDENT = "/api/v1/incidents/1"
 MONITOR = "/api/v1/monitors/backup"
 POOL = "/api/v1/pools/db"
 YEARLY = {"cron": "0 0 1 1 *"}
-OTHER_STORES = [
-    pytest.param(one, marks=pytest.mark.exhaustive) for one in ("postgres", "replicated")
-]
 
 
 @pytest.fixture
@@ -28,7 +25,7 @@ async def server():
         yield made
 
 
-@pytest.fixture(params=["sqlite", *OTHER_STORES])
+@pytest.fixture(params=STORES)
 async def any_server(request, tmp_path):
     store = make_store(request.param, tmp_path, inline=True)
     await store.open()

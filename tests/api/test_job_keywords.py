@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.commands import CommandLab, quick
 from tests.api.harness import JOB, JOBS, serving
-from tests.support.scale import sampled
+from tests.support.stores import STORES
 from tocsin.domain.keywords import Keywords, KeywordSearch
 from tocsin.domain.output import MAX_APPEND
 
@@ -44,9 +44,7 @@ async def test_a_retry_needs_retry_on_and_searches_only_its_own_output(quick):
     assert await quick.outcome(execution) == ("succeeded", None, ["keyword", None])
 
 
-@pytest.mark.parametrize(
-    "store", sampled(["sqlite", "postgres", "replicated"], "sqlite"), indirect=True
-)
+@pytest.mark.parametrize("store", STORES, indirect=True)
 async def test_a_keyword_counts_in_output_that_is_not_kept(store):
     async with serving(store) as api:
         lab = CommandLab(api)

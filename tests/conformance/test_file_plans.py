@@ -1,10 +1,7 @@
 """A plan's draft imitates the constraints of each SQL store."""
 
-import pytest
-
 from tests.api.plans import apply_random_files
 
 
-@pytest.mark.exhaustive
 async def test_applying_does_exactly_what_was_planned(store):
     await apply_random_files(store, seed=100)

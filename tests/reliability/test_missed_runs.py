@@ -10,8 +10,7 @@ from tests.api.harness import JOBS, Api, serving
 from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import MINUTE, NOW, SECOND
-from tests.support.scale import sampled
-from tests.support.stores import InMemory
+from tests.support.stores import STORES, InMemory
 from tocsin.cluster.messages import (
     ExecutionItem,
     build_message,
@@ -35,9 +34,7 @@ async def figures(api: Api, *names: str) -> tuple[Any, ...]:
     return tuple(current[name] for name in names)
 
 
-@pytest.mark.parametrize(
-    "store", sampled(["sqlite", "postgres", "replicated"], "sqlite"), indirect=True
-)
+@pytest.mark.parametrize("store", STORES, indirect=True)
 async def test_replaced_runs_lower_every_rate_and_a_users_cancel_does_not(store: Store) -> None:
     world = World(store)
     job = build.job("sync", build.every(MINUTE), overlap=Overlap.REPLACE)

@@ -132,7 +132,6 @@ class Story:
             assert (await report(**{kind: name}))["current"] == own
 
 
-@pytest.mark.exhaustive
 @pytest.mark.parametrize("store", ["sqlite", "postgres", "replicated"], indirect=True)
 async def test_reports_equal_a_recount_of_the_raw_history(store: Store) -> None:
     story = Story(store, seed=26)

@@ -95,10 +95,7 @@ class JobAlerts:
 
 
 @pytest.fixture(
-    params=[
-        "sqlite",
-        *(pytest.param(one, marks=pytest.mark.exhaustive) for one in ("postgres", "replicated")),
-    ]
+    params=["sqlite", "postgres", pytest.param("replicated", marks=pytest.mark.exhaustive)]
 )
 def store_kind(request):
     return request.param
