@@ -45,23 +45,22 @@ def test_only_lines_that_behave_the_same_move_and_the_undo_restores_every_file(h
     staying = ["@reboot /opt/warm", "0 5 * * * /opt/report $OPTIONS", "0 6 * * * echo 'open"]
     host.run("crontab -", stdin="\n".join([MINUTELY, *staying, ""]))
     host.run("crontab -u www-data -", stdin="@daily whoami > /tmp/who\n")
-    host.write(
-        "/etc/cron.d/app", b"# caf\xe9\n0 1 * * * root /opt/prune\n0 2 * * * gone /opt/old\n"
-    )
+    host.write("/etc/cron.d/app", b"# caf\xe9\n0 1 * * * root /opt/prune\n")
     host.write("/etc/cron.d/app.bak", "0 1 * * * root /opt/copy\n")
     host.write("/etc/cron.d/open", "0 1 * * * root /opt/open\n", mode=0o666)
+    host.write("/etc/security/limits.d/app.conf", "www-data soft nofile 1000\n")
     before = all_files(host)
 
     shown = adopt(host, "", status=1)
     assert "becomes the job db-1.prune" in shown
-    assert "stays in cron: this host has no user gone" in shown
+    assert "limits.d/app.conf applies to cron" in shown
     assert (all_files(host), job_statuses(server)) == (before, {})
 
     adopt(host)
     moved = dict.fromkeys(["db-1.tick", "db-1.whoami", "db-1.prune"], "active")
     assert job_statuses(server) == moved | {"db-1.report": "paused"}
     assert active_lines(host) == staying
-    assert active_lines(host, "cat /etc/cron.d/app") == ["0 2 * * * gone /opt/old"]
+    assert active_lines(host, "cat /etc/cron.d/app") == []
     assert (trigger(server, "db-1.whoami"), host.read("/tmp/who")) == ("succeeded", "www-data\n")
 
     adopt(host, "root --yes --set OPTIONS=--full")
@@ -76,6 +75,9 @@ def test_only_lines_that_behave_the_same_move_and_the_undo_restores_every_file(h
 def test_a_line_stays_in_cron_if_its_job_is_refused_or_the_runner_is_stopped(host, server):
     before = all_files(host)
     assert "must be an existing channel" in adopt(host, "--yes --notify-output missing", status=1)
+    server.cli("tocsin runners drain db-1")
+    assert "is drained" in adopt(host, status=1)
+    server.cli("tocsin runners resume db-1")
     host.run("systemctl stop tocsin-runner")
     assert "has not confirmed" in adopt(host, status=1)
     assert (all_files(host), job_statuses(server)) == (before, {})
@@ -101,10 +103,12 @@ def test_cron_keeps_a_line_if_the_server_hangs_during_the_handover(host, server)
     assert set(wait_for_tick(host)) == {"cron"}
 
 
-def test_repeating_a_killed_adoption_completes_it(host, server):
+def test_a_killed_adoption_alerts_and_repeating_it_completes_it(host, server):
     on_crontab_write(host, "kill -9 $PPID")
     adopt(host, "--yes || exit 9", status=9)
+    wait_until(lambda: "cut off" in str(server.get("/incidents")), "an alert", timeout=180, poll=1)
     adopt(host)
+    host.run("tocsin runner --check")
     assert (active_lines(host), job_statuses(server)) == ([], {"db-1.tick": "active"})
 
 
@@ -116,8 +120,35 @@ def test_a_crontab_that_is_edited_during_the_question_is_not_overwritten(host):
     assert active_lines(host) == ["@reboot true", MINUTELY]
 
 
-def test_a_line_that_was_put_back_by_hand_gets_no_second_job(host, server):
+def test_a_line_that_was_put_back_gets_no_second_job_and_the_undo_ends_the_first(host, server):
     adopt(host)
-    host.run("crontab /var/backups/tocsin/*/root.crontab")
-    assert "it runs twice" in adopt(host, status=1)
+    host.run("crontab -r")
+    assert "has lost this line" in adopt(host, "--undo --yes", status=1)
+    host.run("crontab -", stdin=f"MAILTO=ops\n{MINUTELY}\n")
+    assert "it may run twice" in adopt(host, status=1)
     assert list(job_statuses(server)) == ["db-1.tick"]
+
+    host.write("/etc/tocsin/runner.d/a.toml", "commands.a = {script = 'true', after = ['tick']}")
+    assert "a runs after it" in adopt(host, "--undo --yes", status=1)
+    host.write("/etc/tocsin/runner.d/a.toml", "not TOML")
+    adopt(host, "--undo --yes")
+    wait_until(lambda: server.get("/jobs/db-1.tick")["status"] == "retired", "the job retires")
+    assert active_lines(host) == ["MAILTO=ops", MINUTELY]
+
+
+def test_no_line_moves_that_cron_does_not_run_as_written(host, server):
+    mistakes = ["0 1 * * * gone true", "MAILTO=", "0 1 L * * root true", "61 1 * * * root true"]
+    for number, mistake in enumerate(mistakes):
+        host.write(f"/etc/cron.d/app{number}", f"{mistake}\n* * * * * root touch /ran\n")
+    host.run("crontab -u www-data -", stdin="@daily /opt/windows\r\n")
+    wait_for_tick(host)
+    assert not host.exists("/ran")
+
+    host.run("systemctl stop cron")
+    assert "cron is not running" in adopt(host)
+    assert job_statuses(server) == {}
+    host.run("systemctl start cron")
+    assert "Windows line endings" in adopt(host)
+    assert [job for job, status in job_statuses(server).items() if status == "active"] == [
+        "db-1.tick"
+    ]

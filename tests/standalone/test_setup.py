@@ -159,6 +159,15 @@ def test_a_repeated_setup_replaces_saved_variables_and_keeps_other_lines(host, s
     assert saved.with_name("runner-ca.crt").read_text() == "a certificate"
 
 
+def test_an_upgrade_repairs_a_relative_path_that_was_saved(host, server, monkeypatch):
+    monkeypatch.chdir(host.folder)
+    Path("ca.crt").write_text("a certificate")
+    host.set_up("--server", server.address, "--token", new_token(server))
+    (saved := host.config.with_suffix(".env")).write_text("SSL_CERT_FILE=ca.crt\n")
+    host.set_up()
+    assert saved.read_text() == "SSL_CERT_FILE=/etc/tocsin/runner-ca.crt\n"
+
+
 def test_check_fails_if_the_server_is_unreachable(host):
     host.define(backup={"script": "true", "schedule": "0 2 * * *"})
     host.config.with_suffix(".env").write_text(f"TOCSIN_SERVER='{NOWHERE}'")

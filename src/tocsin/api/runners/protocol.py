@@ -156,6 +156,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             "schedule_errors": _errors_json(report),
             "descriptions": report.descriptions,
             "stored": report.stored,
+            "drained": runner.drained,
             "received_at_ms": received_at,
             "answered_at_ms": context.now(),
         }

@@ -50,7 +50,9 @@ def create_token(
         f"    {'--allow-http ' * plain}--token TOKEN",
         err=True,
     )
-    print_note("with this token, which is shown once:")
+    if allow_schedules:
+        print_note("to move its crontabs too, write 'adopt' instead of 'setup'")
+    print_note("the token, which is shown once:")
     print(made["token"])
 
 

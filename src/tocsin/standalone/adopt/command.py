@@ -11,9 +11,12 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from tocsin.standalone.adopt.cron_session import find_uncopied_settings
+from tocsin.standalone.adopt.crontabs import is_cron_running
 from tocsin.standalone.adopt.handover import back_up, move_to_cron, move_to_runner
-from tocsin.standalone.adopt.plan import CrontabPlan, Line, plan_adoption, plan_undo
+from tocsin.standalone.adopt.plan import CrontabPlan, Line, plan_adoption
 from tocsin.standalone.adopt.server import Server
+from tocsin.standalone.adopt.undo_plan import plan_undo
 from tocsin.standalone.runner.addresses import find_servers
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.environment import load_variables
@@ -78,6 +81,8 @@ def _adopt(options: argparse.Namespace) -> None:
     if options.server or options.token or options.name:
         Setup(options).run()
     files = _lock_files()
+    for path in files.errors.keys() - {str(files.handover_mark)}:
+        raise ConfigError(f"{path}: {files.errors[path]}")
     server = _connect(options, files)
     choices = {"variables": dict(options.set), "notify_output": options.notify_output}
     plans = plan_adoption(options.crontabs, choices, files, server)
@@ -85,21 +90,22 @@ def _adopt(options: argparse.Namespace) -> None:
     lines = [line for plan in plans for line in plan.moving]
     if lines and not options.notify_output:
         print("Output will be stored, not mailed. To send it, pass --notify-output CHANNEL.")
+    for file in find_uncopied_settings() if lines else ():
+        print(f"Warning: {file} applies to cron, but not to the runner.")
     question = f"Move {_count(lines)} to Tocsin?" if lines else "Update the paused jobs?"
     if changed := _approve(plans, files, None if options.yes else question):
         starts_at = move_to_runner(changed, files, server)
-        for line in lines:
-            if line.failed:
-                _print_line(line, f"stays in cron: {line.obstacle}")
-        if moved := [line for line in lines if not line.failed]:
+        if moved := _print_failures(lines, "stays in cron"):
             print(f"Tocsin runs {_count(moved)} from {_clock_time(starts_at)}, instead of cron.")
             print(f"The commands are in {files.directory}/cron-*.toml.")
             print("To go back: sudo tocsin runner adopt --undo")
-    _raise_if_any_failed(plans)
+    _finish(plans, files)
 
 
 def _undo(options: argparse.Namespace) -> None:
     files = _lock_files()
+    if not is_cron_running():
+        raise Failed("cron is not running, so nothing would run the lines; start it first")
     plans = plan_undo(options.crontabs, files)
     _print_plans(plans, moves="returns to cron", stays="stays as it is")
     lines = [line for plan in plans for line in plan.moving]
@@ -111,8 +117,9 @@ def _undo(options: argparse.Namespace) -> None:
             server = None
             print(f"The jobs cannot be paused, so they may alert until you do that: {error}")
         starts_at = move_to_cron(changed, files, server)
-        print(f"Cron runs {_count(lines)} again from {_clock_time(starts_at)}.")
-    _raise_if_any_failed(plans)
+        if moved := _print_failures(lines, "stays in Tocsin"):
+            print(f"Cron runs {_count(moved)} again from {_clock_time(starts_at)}.")
+    _finish(plans, files)
 
 
 def _connect(options: argparse.Namespace, files: ConfigFiles) -> Server:
@@ -122,9 +129,10 @@ def _connect(options: argparse.Namespace, files: ConfigFiles) -> Server:
     return Server(ConnectionSettings(addresses, "", KEY))
 
 
-def _raise_if_any_failed(plans: Sequence[CrontabPlan]) -> None:
+def _finish(plans: Sequence[CrontabPlan], files: ConfigFiles) -> None:
     if failed := [line for plan in plans for line in plan.lines if line.failed]:
         raise Failed(f"{_count(failed)} could not be moved")
+    files.handover_mark.unlink(missing_ok=True)  # An earlier command may have left it.
 
 
 def _lock_files() -> ConfigFiles:
@@ -137,8 +145,6 @@ def _lock_files() -> ConfigFiles:
         raise Failed("this command is already running; wait until it has ended") from None
     files = ConfigFiles(Path(CONFIG))
     files.reload()
-    for path, reason in files.errors.items():
-        raise ConfigError(f"{path}: {reason}")
     return files
 
 
@@ -173,8 +179,16 @@ def _print_plans(plans: Sequence[CrontabPlan], *, moves: str, stays: str, runner
     print()
 
 
+def _print_failures(lines: Sequence[Line], outcome: str) -> list[Line]:
+    """Print the lines that did not move as planned, and return the others."""
+    for line in lines:
+        if line.failed:
+            _print_line(line, f"{outcome}: {line.obstacle}")
+    return [line for line in lines if not line.failed]
+
+
 def _print_line(line: Line, outcome: str) -> None:
-    print(f"{line.number:4}  {_printable(line.text)}")
+    print(f"{line.number or '':4}  {_printable(line.text)}")
     _print_outcome(outcome)
 
 

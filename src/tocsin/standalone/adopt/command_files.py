@@ -9,7 +9,11 @@ from __future__ import annotations
 import json
 import re
 import time
+from collections import Counter
+from collections.abc import Mapping
+from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 from tocsin.files import write_private_file
 from tocsin.standalone.adopt.crontabs import HostCrontab
@@ -21,6 +25,15 @@ _STAGED_SETTINGS = """\
 paused = true
 description = "Cron still runs this line. To see why, run on its host: tocsin runner adopt"
 """
+_HEADER = "# 'tocsin runner adopt --undo' removes this file. It replaces this crontab's line:\n# "
+
+
+class Origin(NamedTuple):
+    """The line that an adopted command stands for."""
+
+    crontab: HostCrontab
+    line: str
+    staged: bool
 
 
 def file_path(files: ConfigFiles, command: str) -> Path:
@@ -28,14 +41,16 @@ def file_path(files: ConfigFiles, command: str) -> Path:
     return files.directory / f"cron-{command}.toml"
 
 
-def write_command(path: Path, crontab: HostCrontab, table: str, starts_at: int | None) -> None:
+def write_command(
+    path: Path, crontab: HostCrontab, line: str, table: str, starts_at: int | None
+) -> None:
     """Write a command whose job starts at a Unix time, or without one a staged command."""
     if starts_at is None:
         table += _STAGED_SETTINGS
     else:
         instant = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(starts_at))
         table = instant.join(table.rsplit(STAGED_START, 1))
-    write_private_file(path, f"{_header(crontab)}\n\n{table}".encode())
+    write_private_file(path, f"{_HEADER}{json.dumps([crontab.name, line])}\n\n{table}".encode())
 
 
 def pause_command(files: ConfigFiles, command: str) -> None:
@@ -48,27 +63,20 @@ def pause_command(files: ConfigFiles, command: str) -> None:
         write_private_file(path, text)
 
 
-def adopted_commands(files: ConfigFiles, crontab: HostCrontab) -> list[str]:
-    """Return the commands that came from a crontab, and still have their files to themselves."""
-    by_file: dict[str, list[str]] = {}
-    for name in files.config.commands:
-        by_file.setdefault(files.locate(name), []).append(name)
-    return [
-        name
-        for name in files.config.commands
-        if by_file.get(str(path := file_path(files, name))) == [name]
-        and _header(crontab) in path.read_text("utf-8")
-    ]
+def read_origins(files: ConfigFiles) -> dict[str, Origin]:
+    """Return the origin of each adopted command that still has a valid file to itself."""
+    origins, counts = {}, Counter(map(files.locate, files.config.commands))
+    for name, command in files.config.commands.items():
+        path = str(file_path(files, name))
+        if files.locate(name) == path and counts[path] == 1 and path not in files.errors:
+            with suppress(ValueError, TypeError):
+                header = Path(path).read_text("utf-8").partition(_HEADER)[2].partition("\n")[0]
+                crontab, line = json.loads(header)
+                staged = command.job.get("schedule", {}).get("starts_at") == STAGED_START
+                origins[name] = Origin(HostCrontab(crontab), line, staged)
+    return origins
 
 
-def staged_commands(files: ConfigFiles, crontab: HostCrontab) -> list[str]:
+def staged_commands(origins: Mapping[str, Origin], crontab: HostCrontab) -> list[str]:
     """Return the commands from a crontab that have not taken over from cron."""
-    return [
-        name
-        for name in adopted_commands(files, crontab)
-        if files.config.commands[name].job.get("schedule", {}).get("starts_at") == STAGED_START
-    ]
-
-
-def _header(crontab: HostCrontab) -> str:
-    return f"# From the crontab {json.dumps(crontab.name)}; 'adopt --undo' removes this file."
+    return [name for name, origin in origins.items() if origin.staged and origin.crontab == crontab]

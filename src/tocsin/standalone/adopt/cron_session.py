@@ -41,6 +41,13 @@ def read_cron_session(now: int) -> CronSession:
     )
 
 
+def find_uncopied_settings() -> list[Path]:
+    """Return PAM's files that have limits or variables, which only cron's commands get."""
+    folder = ETC / "security"
+    paths = [folder / "pam_env.conf", folder / "limits.conf", *folder.glob("limits.d/*.conf")]
+    return [path for path in paths if re.search(r"(?m)^[ \t]*[^#\s]", _read(str(path)))]
+
+
 def _unquote(value: str) -> str:
     return re.sub(r"""["']$""", "", value[1:]) if value.startswith(("'", '"')) else value
 

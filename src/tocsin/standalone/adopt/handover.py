@@ -7,7 +7,7 @@ import signal
 import tempfile
 import time
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from tocsin.files import write_private_file
@@ -31,7 +31,7 @@ LAST_SECOND = 38
 ROLLBACK_SECONDS = 7
 """How long before the next minute a line returns to cron if its job is still unconfirmed."""
 
-_UNCONFIRMED = "the server has not confirmed its job; see: journalctl -u tocsin-runner"
+_UNCONFIRMED = "the server has not confirmed its job; check the service: tocsin runner setup"
 
 
 def back_up(plans: Sequence[CrontabPlan], files: ConfigFiles) -> Path:
@@ -60,7 +60,7 @@ def move_to_runner(plans: Sequence[CrontabPlan], files: ConfigFiles, server: Ser
         _leave_in_cron(plan, files, confirmed, _UNCONFIRMED)
     if not _moving_commands(plans):
         return 0
-    with _between_minutes() as starts_at:
+    with _between_minutes(files) as starts_at:
         confirmed = set()
         try:
             for plan in plans:
@@ -68,20 +68,25 @@ def move_to_runner(plans: Sequence[CrontabPlan], files: ConfigFiles, server: Ser
             timeout = starts_at - ROLLBACK_SECONDS - time.time()
             confirmed = server.confirm(files, _moving_commands(plans), "active", timeout)
         finally:
-            for plan in plans:
-                _leave_in_cron(plan, files, confirmed, _UNCONFIRMED)
+            with ExitStack() as rollbacks:  # One that fails does not stop the others.
+                for plan in plans:
+                    rollbacks.callback(_leave_in_cron, plan, files, confirmed, _UNCONFIRMED)
     return starts_at
 
 
 def move_to_cron(plans: Sequence[CrontabPlan], files: ConfigFiles, server: Server | None) -> int:
     """Give the planned lines back, and return the Unix time from which cron runs them."""
     returned: list[str] = []
-    with _between_minutes() as starts_at:
+    with _between_minutes(files) as starts_at:
         try:
             for plan in plans:
                 commands = {*plan.staged, *_moving_commands([plan])}
-                _enable_in_cron(plan, commands)
-                returned += commands
+                try:
+                    _enable_in_cron(plan, commands)
+                    returned += commands
+                except (Failed, OSError) as error:
+                    for line in plan.moving:
+                        line.fail(str(error))
             if server:  # It would warn about jobs that disappear while they are active.
                 for command in returned:
                     pause_command(files, command)
@@ -92,11 +97,11 @@ def move_to_cron(plans: Sequence[CrontabPlan], files: ConfigFiles, server: Serve
 
 
 def _stage(plan: CrontabPlan, files: ConfigFiles) -> None:
-    tables = {line.command: line.table for line in plan.lines if line.command}
-    _give_back(plan, files, set(plan.staged) - set(tables))
+    lines = {line.command: line for line in plan.lines if line.command}
+    _give_back(plan, files, set(plan.staged) - set(lines))
     files.directory.mkdir(exist_ok=True)
-    for command, table in tables.items():
-        write_command(file_path(files, command), plan.crontab, table, None)
+    for command, line in lines.items():
+        write_command(file_path(files, command), plan.crontab, line.text, line.table, None)
 
 
 def _activate(plan: CrontabPlan, files: ConfigFiles, starts_at: int) -> None:
@@ -106,7 +111,9 @@ def _activate(plan: CrontabPlan, files: ConfigFiles, starts_at: int) -> None:
         text = _read_unchanged(plan)
         plan.crontab.write(disable_lines(text, {line.number: line.command for line in plan.moving}))
         for line in plan.moving:
-            write_command(file_path(files, line.command), plan.crontab, line.table, starts_at)
+            write_command(
+                file_path(files, line.command), plan.crontab, line.text, line.table, starts_at
+            )
     except (Failed, OSError) as error:
         _leave_in_cron(plan, files, (), str(error))
 
@@ -136,7 +143,9 @@ def _give_back(plan: CrontabPlan, files: ConfigFiles, commands: Collection[str])
 
 
 def _enable_in_cron(plan: CrontabPlan, commands: Collection[str]) -> None:
-    text = plan.crontab.read()
+    text = ""
+    with suppress(FileNotFoundError):  # The user has just removed the crontab.
+        text = plan.crontab.read()
     if (enabled := enable_lines(text, commands)) != text:
         plan.crontab.write(enabled)
 
@@ -151,7 +160,7 @@ def _moving_commands(plans: Sequence[CrontabPlan]) -> list[str]:
 
 
 @contextmanager
-def _between_minutes() -> Iterator[int]:
+def _between_minutes(files: ConfigFiles) -> Iterator[int]:
     """Wait for the middle of a minute, ignore signals, and yield the Unix time of the next one."""
     while not FIRST_SECOND <= (second := time.time() % 60) < LAST_SECOND:
         wait = (FIRST_SECOND - second) % 60
@@ -160,7 +169,9 @@ def _between_minutes() -> Iterator[int]:
     numbers = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT, signal.SIGTSTP)
     handlers = {number: signal.signal(number, signal.SIG_IGN) for number in numbers}
     try:
+        write_private_file(files.handover_mark, b"")
         yield (int(time.time()) // 60 + 1) * 60
+        files.handover_mark.unlink()
     finally:
         for number, handler in handlers.items():
             signal.signal(number, handler)

@@ -8,15 +8,15 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from tocsin.standalone.adopt.command_files import adopted_commands, file_path, staged_commands
+from tocsin.standalone.adopt.command_files import Origin, file_path, read_origins, staged_commands
 from tocsin.standalone.adopt.cron_session import read_cron_session
 from tocsin.standalone.adopt.crontabs import (
     HostCrontab,
-    disabled_lines,
     enable_lines,
     find_crontabs,
     is_cronie,
 )
+from tocsin.standalone.adopt.obstacles import find_obstacle
 from tocsin.standalone.adopt.server import Server
 from tocsin.standalone.runner.check import check_command
 from tocsin.standalone.runner.config import Command, parse_config
@@ -71,21 +71,29 @@ def plan_adoption(
 ) -> list[CrontabPlan]:
     """Plan the move of the named crontabs, or of all; ``choices`` go to the server's converter."""
     request = {**_describe_host(), **choices}
-    taken = set(files.config.commands)
-    plans = [CrontabPlan(crontab) for crontab in find_crontabs(names)]
+    taken, origins = set(files.config.commands), read_origins(files)
+    plans = [CrontabPlan(crontab, crontab.read()) for crontab in find_crontabs(names)]
     for plan in plans:
-        try:
-            plan.text = plan.crontab.read()
-            plan.obstacle = plan.crontab.find_obstacle(plan.text, named=bool(names))
-        except Failed as error:  # such as that of a deleted user
-            plan.obstacle = str(error)
-        if not plan.obstacle:
-            plan.staged = staged_commands(files, plan.crontab)
-            try:
-                _convert(plan, request, taken - set(plan.staged), files, server)
-            except Failed as error:
-                raise Failed(f"{plan.crontab}: {error}") from None
-        taken.update(line.command for line in plan.lines if line.command)
+        plan.obstacle = find_obstacle(plan.crontab, plan.text, named=bool(names))
+        if plan.obstacle:
+            continue
+        plan.staged = staged_commands(origins, plan.crontab)
+        taken -= set(plan.staged)
+        plan.lines = _convert(plan, {**request, "taken": sorted(taken)}, server)
+        for line in filter(lambda line: line.command, plan.lines):
+            name, draft = line.command, ConfigFiles(files.path)
+            draft.config = parse_config(line.table)
+            origin = Origin(plan.crontab, line.text, staged=False)
+            if twin := _find_twin(draft.config.commands[name], origin, files, origins):
+                line.fail(
+                    f"it may run twice, here and as {twin} in {files.locate(twin)}; remove one, "
+                    "or end this line with a comment if it is other work"
+                )
+            elif name in taken or (name not in plan.staged and file_path(files, name).exists()):
+                line.fail(f"the name {name} is in use in {files.directory}")
+            else:
+                _check(line, draft, server)
+        taken.update(plan.staged, (line.command for line in plan.lines if line.command))
     return plans
 
 
@@ -102,39 +110,37 @@ def _describe_host() -> dict[str, Any]:
     }
 
 
-def _convert(
-    plan: CrontabPlan,
-    request: Mapping[str, Any],
-    taken: set[str],
-    files: ConfigFiles,
-    server: Server,
-) -> None:
+def _convert(plan: CrontabPlan, request: Mapping[str, Any], server: Server) -> list[Line]:
     # A line is disabled while its command is staged only if an adoption was killed at that point.
     text = os.fsencode(enable_lines(plan.text, plan.staged)).decode(errors="replace")
-    body = {**request, "text": text, "user": plan.crontab.user, "taken": sorted(taken)}
-    running = {
-        _identify(command): name for name, command in files.config.commands.items() if name in taken
-    }
-    texts = text.split("\n")
-    for found in server.call("crontab", body)["lines"]:
-        number, name = found["number"], found["command"]
-        line = Line(number, texts[number - 1], name, found["table"], found["obstacle"])
-        plan.lines.append(line)
-        if not name:
+    try:
+        found = server.call("crontab", {**request, "text": text, "user": plan.crontab.user})
+    except Failed as error:
+        raise Failed(f"{plan.crontab}: {error}") from None
+    texts = ["", *text.split("\n")]
+    return [
+        Line(
+            line["number"], texts[line["number"]], line["command"], line["table"], line["obstacle"]
+        )
+        for line in found["lines"]
+    ]
+
+
+def _find_twin(
+    new: Command, origin: Origin, files: ConfigFiles, origins: Mapping[str, Origin]
+) -> str:
+    """Return a command of the runner that may already do the work of a line."""
+    for name, old in files.config.commands.items():
+        if name in origins and origins[name].staged:
             continue
-        draft = ConfigFiles(files.path)
-        draft.config = parse_config(line.table)
-        if twin := running.get(_identify(draft.config.commands[name])):
-            line.fail(f"it runs twice, here and as {twin} in {files.locate(twin)}; remove one")
-        elif name in taken or (name not in plan.staged and file_path(files, name).exists()):
-            line.fail(f"the name {name} is in use in {files.directory}")
-        else:
-            _check(line, draft, server)
-
-
-def _identify(command: Command) -> tuple[object, ...]:
-    cron = str(command.job.get("schedule", {}).get("cron"))
-    return cron, command.script, command.stdin, command.user, *sorted(command.env.items())
+        # A command without a schedule may have a job on the server.
+        cron = old.job.get("schedule", {}).get("cron")
+        if origins.get(name) == origin or (
+            (old.script, old.stdin, old.user or "root") == (new.script, new.stdin, new.user)
+            and cron in (None, new.job["schedule"]["cron"])
+        ):
+            return name
+    return ""
 
 
 def _check(line: Line, draft: ConfigFiles, server: Server) -> None:
@@ -146,24 +152,3 @@ def _check(line: Line, draft: ConfigFiles, server: Server) -> None:
         return
     if errors := server.call("check", {"schedules": read_schedules(draft)})["schedule_errors"]:
         line.fail("; ".join(f"{error['field']} {error['message']}".strip() for error in errors))
-
-
-def plan_undo(names: Sequence[str], files: ConfigFiles) -> list[CrontabPlan]:
-    """Plan to give the adopted lines of the named crontabs, or of all, back to cron."""
-    plans = []
-    for crontab in find_crontabs(names):
-        try:
-            plan = CrontabPlan(crontab, crontab.read(), staged_commands(files, crontab))
-        except Failed as error:
-            plan = CrontabPlan(crontab, obstacle=str(error))
-        adopted = adopted_commands(files, crontab)
-        for number, name, text in disabled_lines(plan.text):
-            line = Line(number, text, name)
-            if name not in adopted:  # It may run under another name.
-                line.fail(
-                    f"{file_path(files, name)} is gone, or has lost its first line, or has other "
-                    "commands; make sure that no job runs this line, and enable it by hand"
-                )
-            plan.lines.append(line)
-        plans.append(plan)
-    return plans

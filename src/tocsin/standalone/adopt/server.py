@@ -31,6 +31,8 @@ class Server:
             raise Failed("the server is too old for this command; upgrade it")
         if not response["allow_schedules"]:
             raise Failed(f"an admin must first run: tocsin runners allow-schedules {self.runner}")
+        if response["drained"]:
+            raise Failed(f"this runner is drained; first run: tocsin runners resume {self.runner}")
         if (offset := abs(measure_offset(0, sent_at, response))) > MAX_CLOCK_OFFSET_MS:
             raise Failed(
                 f"the clocks of this host and the server differ by {offset / 1_000:.0f} s, so a "

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import stat
+import time
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -34,6 +35,8 @@ class ConfigFiles:
     def __init__(self, path: Path) -> None:
         self.path = path
         self.directory = path.with_suffix(".d")
+        self.handover_mark = path.with_suffix(".handover")
+        """Exists during the seconds in which ``adopt`` changes both a crontab and these files."""
         self.config = Config((), {})
         self.errors: dict[str, str] = {}
         """Why files or their commands were rejected, by path."""
@@ -78,6 +81,12 @@ class ConfigFiles:
             paths = []
         except (OSError, ConfigError) as error:
             errors[directory], paths = _describe(error), []
+        with suppress(OSError):
+            if time.time() - self.handover_mark.stat().st_mtime > 60:
+                errors[str(self.handover_mark)] = (
+                    "'tocsin runner adopt' was cut off, so a crontab line may run twice or not at "
+                    "all; run that command again"
+                )
         paths.insert(0, str(self.path))
         version = [*errors.values(), *((path, _find_version(path)) for path in paths)]
         if version == self._version:
@@ -86,7 +95,7 @@ class ConfigFiles:
         previous = {
             path: file
             for path, file in self._accepted.items()
-            if path in paths or (errors and path.startswith(f"{directory}/"))
+            if path in paths or (directory in errors and path.startswith(f"{directory}/"))
         }
         files = dict(previous)
         for path in paths:

@@ -92,6 +92,9 @@ class Setup:
         files = ConfigFiles(self._path(CONFIG))
         variables = given_variables()
         load_variables(files.path)
+        for name, value in given_variables().items():
+            if value != os.environ[name]:  # Version 0.3.0 saved relative paths.
+                variables[name] = value
         files.reload()
         if reason := files.errors.get(str(files.path)):
             raise ConfigError(f"{files.path}: {reason}")
