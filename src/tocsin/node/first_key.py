@@ -7,7 +7,6 @@ many. JSON on standard error implies a log collector, so no random key is create
 
 import sys
 from typing import Any
-from urllib.parse import urlsplit
 
 import structlog
 
@@ -50,7 +49,7 @@ async def ensure_first_key(
         return
     log.info("first_key.made", name=created.key.name, prefix=created.key.prefix)
     if bootstrap_key is None:
-        _print_key(created.secret, _local_url(url))
+        _print_key(created.secret, url)
     elif len(bootstrap_key) < STRONG_KEY_LENGTH:
         log.warning(
             "first_key.short",
@@ -88,11 +87,3 @@ def _try_save_key(secret: str, url: str) -> str:
         return f"saved in {save_key(url, secret)}"
     except OSError as error:
         return f"not saved ({error}); `tocsin login` does it"
-
-
-def _local_url(url: str) -> str:
-    """Replace a wildcard host with the loopback address."""
-    parts = urlsplit(url)
-    if parts.hostname in {"0.0.0.0", "::"}:  # noqa: S104  # compared, not bound
-        return f"{parts.scheme}://127.0.0.1:{parts.port}"
-    return url

@@ -1,16 +1,56 @@
-"""Creation of the server's listening socket and its URL."""
+"""The server's listening socket, and the URLs that lead to it."""
 
 import errno
 import socket
+from ipaddress import ip_address
+from urllib.parse import urlsplit
 
+from tocsin.domain.findings import Finding
+from tocsin.domain.networks import is_loopback_host
 from tocsin.node.settings import Settings
 
 
 def listener_url(listener: socket.socket, settings: Settings) -> str:
-    """Return the base URL of a listening socket."""
+    """Return the base URL at which this machine reaches a listening socket."""
     host, port = listener.getsockname()[:2]
+    if _is_wildcard(host):
+        ipv6_only = ":" in host and listener.getsockopt(socket.IPPROTO_IPV6, socket.IPV6_V6ONLY)
+        host = "::1" if ipv6_only else "127.0.0.1"
     scheme = "http" if settings.tls_cert is None else "https"
     return f"{scheme}://{f'[{host}]' if ':' in host else host}:{port}"
+
+
+def advertised_url(settings: Settings, url: str) -> str:
+    """Return the node's own address for other machines, given its `listener_url`."""
+    if not _is_wildcard(settings.host):
+        return url
+    parts = urlsplit(url)
+    return f"{parts.scheme}://{socket.gethostname()}:{parts.port}"
+
+
+def link_base(settings: Settings, url: str) -> str:
+    """Return the start of links and report URLs, given the node's `listener_url`."""
+    return settings.public_url or advertised_url(settings, url)
+
+
+def find_public_url_problem(settings: Settings) -> Finding | None:
+    """Return a finding if the settings do not say how other machines reach the server."""
+    if _is_wildcard(urlsplit(settings.public_url).hostname or ""):
+        problem = "the public URL has a wildcard address, which no other machine can reach"
+    elif settings.public_url or is_loopback_host(settings.host):
+        return None
+    else:
+        host = socket.gethostname() if _is_wildcard(settings.host) else settings.host
+        problem = f"no public URL is set, so links in alerts and report URLs lead to {host}"
+    remedy = "set TOCSIN_PUBLIC_URL to the address that browsers, runners and targets use"
+    return Finding(code="public_url", problem=problem, remedy=remedy)
+
+
+def _is_wildcard(host: str) -> bool:
+    try:
+        return ip_address(host).is_unspecified
+    except ValueError:
+        return host == "0"
 
 
 def listen(host: str, port: int, *, shared: bool = False, prefix: str = "--") -> socket.socket:

@@ -45,6 +45,7 @@ from tocsin.node import databases
 from tocsin.node.components import add_checks
 from tocsin.node.demo import demo_jobs
 from tocsin.node.first_key import create_key_directly, ensure_first_key
+from tocsin.node.listening import find_public_url_problem, link_base
 from tocsin.node.local_runner import run_local_runner
 from tocsin.node.open_files import fit_to_open_files
 from tocsin.node.options import engine_options, job_defaults
@@ -358,7 +359,7 @@ class Node:
         context = replace(
             self._make_context(), authenticator=LoopbackAuthenticator(), rates=None, rate=None
         )
-        return create_api(replace(context, public_url=context.public_url or self._url))
+        return create_api(replace(context, public_url=link_base(self._settings, self._url)))
 
     def signing_keys(self) -> Sequence[str]:
         """Return the default namespace's valid signing keys, for verifying request signatures."""
@@ -422,9 +423,12 @@ class Node:
                 meaning="everybody who reaches this address may do everything, without a key",
                 remedy="for experiments only; remove --auth off",
             )
+        if finding := find_public_url_problem(self._settings):
+            log.warning("public_url.unusable", meaning=finding.problem, remedy=finding.remedy)
         log.info(
             "started",
             url=self._url,
+            host=self._settings.host,
             docs=f"{self._url}/api/docs",
             node=self._settings.node_name,
             zone_rules=active_rules().version,

@@ -9,6 +9,7 @@ from tocsin.domain.job import Misfire, MisfirePolicy
 from tocsin.domain.proxy import ProxyRules
 from tocsin.domain.retry import RetryPolicy
 from tocsin.engine.options import EngineOptions
+from tocsin.node.listening import advertised_url, link_base
 from tocsin.node.open_files import files_for_calls
 from tocsin.node.settings import Settings
 from tocsin.services.jobs.definitions import JobDefaults
@@ -60,7 +61,7 @@ def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
     """Build the engine's limits and intervals."""
     return EngineOptions(
         node_name=settings.node_name,
-        address=url,
+        address=advertised_url(settings, url),
         version=version,
         horizon=settings.claim_horizon,
         connect_ahead=settings.connect_ahead,
@@ -77,7 +78,7 @@ def engine_options(settings: Settings, url: str, version: str) -> EngineOptions:
         success_retention=settings.success_retention,
         audit_retention=settings.audit_retention,
         monitor_retention=settings.monitor_retention,
-        public_url=settings.public_url or url,
+        public_url=link_base(settings, url),
         timezone=settings.alert_timezone,
         retention_interval=settings.retention_interval,
     )

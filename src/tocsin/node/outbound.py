@@ -27,6 +27,7 @@ from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import RESERVE
 from tocsin.engine.loop import MaintenanceTask
 from tocsin.node.external_secrets import make_external_secrets
+from tocsin.node.listening import link_base
 from tocsin.node.master_key import make_cipher
 from tocsin.node.options import egress_rules, http_client
 from tocsin.node.settings import Settings
@@ -142,7 +143,7 @@ class OutboundComponents:
             transports=self._transports,
             cipher=self.cipher,
             vault=self.vault,
-            public_url=settings.public_url or self._url,
+            public_url=link_base(settings, self._url),
         )
         tasks = [
             MaintenanceTask(

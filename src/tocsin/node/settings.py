@@ -156,7 +156,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     public_url: Annotated[str, AfterValidator(checks.validate_public_url)] = Field(
         "",
         description="External URL of this server, such as https://tocsin.example.com. Used in "
-        "alert links and ping URLs.",
+        "alert links, ping URLs and report URLs. Without it, a node that listens on all "
+        "interfaces links to its host name.",
     )
     cors_origins: Annotated[str, AfterValidator(checks.validate_origins)] = Field(
         "",

@@ -10,7 +10,7 @@ from tocsin.client.tls import default_context
 from tocsin.domain.findings import CheckResult, Finding
 from tocsin.domain.networks import is_loopback_host
 from tocsin.node import databases
-from tocsin.node.listening import listen
+from tocsin.node.listening import find_public_url_problem, listen
 from tocsin.node.open_files import find_shortage, raise_open_file_limit
 from tocsin.node.settings import Settings
 
@@ -49,19 +49,14 @@ def check_disks(settings: Settings) -> CheckResult:
 
 def check_public_url(settings: Settings) -> CheckResult:
     """Check that the address in alerts and ping URLs leads to Tocsin."""
-    url = settings.public_url
-    if not url and is_loopback_host(settings.host):
+    if finding := find_public_url_problem(settings):
+        return CheckResult(findings=[finding])
+    if not (url := settings.public_url):
         return CheckResult(skipped=True, detail="not set, and the server is local")
-    if not url:
-        problem = f"no public URL is set, so links in alerts lead to {settings.host}"
-        remedy = "set TOCSIN_PUBLIC_URL to the address that browsers and runners use"
-    elif reason := _why_not_tocsin(url):
-        problem = f"{url} does not lead to Tocsin from this machine: {reason}"
-        remedy = (
-            "check the server, the proxy, DNS and the certificate, or correct TOCSIN_PUBLIC_URL"
-        )
-    else:
+    if not (reason := _why_not_tocsin(url)):
         return CheckResult(detail=url)
+    problem = f"{url} does not lead to Tocsin from this machine: {reason}"
+    remedy = "check the server, the proxy, DNS and the certificate, or correct TOCSIN_PUBLIC_URL"
     return CheckResult(findings=[Finding(code="public_url", problem=problem, remedy=remedy)])
 
 
