@@ -97,7 +97,7 @@ COPY --from=build /opt/tocsin /opt/tocsin
 ENV PATH=/opt/tocsin/bin:$PATH
 # Python's image carries no bytecode of the standard library. This keeps that of the modules which
 # a node imports, so that no start compiles them; and it fails where one cannot be imported.
-RUN python -c "import tocsin.node.start, tocsin.node.replication.start, tocsin.cli.main, tocsin.cli.host.migrate, tocsin.cli.host.serve"
+RUN python -c "import tocsin.node.start, tocsin.node.replication.start, tocsin.cli.main, tocsin.cli.host.migrate, tocsin.cli.host.serve, runpy, encodings.idna"
 # Fails on a base whose SQLite has no session extension.
 RUN python -c "from tocsin.store.replicated import session; session.load_library()"
 
@@ -112,9 +112,9 @@ EXPOSE 8080
 STOPSIGNAL SIGTERM
 
 # Alive, not ready: an orchestrator that restarts what is unhealthy must not restart every node
-# because the database is away. Without imports that cost more than the question.
+# because the database is away.
 HEALTHCHECK --interval=15s --timeout=5s --start-period=60s --retries=3 \
-    CMD ["python", "-ISc", "import os, socket; s = socket.create_connection(('127.0.0.1', int(os.environ.get('TOCSIN_PORT', '8080'))), 4); s.sendall(b'GET /healthz HTTP/1.0\\r\\n\\r\\n'); raise SystemExit(b' 200 ' not in s.recv(32))"]
+    CMD ["python", "-Im", "tocsin.cli.host.health_probe", "/healthz"]
 
 ENTRYPOINT ["tocsin"]
 CMD ["serve", "--host", "0.0.0.0"]

@@ -1,5 +1,5 @@
 # Three Tocsin nodes without a database server, behind HAProxy: each has its own copy and its own etcd.
-# docs/clusters/replicated-deployment.md says how to start it. Keys and the address come from deploy/.env.
+# docs/clusters/replicated-deployment.md says how to start it. Keys and settings come from deploy/.env.
 
 name: tocsin-replicated
 
@@ -11,8 +11,8 @@ x-logging: &logging
 
 x-tocsin: &tocsin
   image: ${TOCSIN_IMAGE:-tocsin:local}
-  build:
-    context: ..
+  # Only the first service of an upgrade builds or pulls it: parallel builds of one tag can fail.
+  pull_policy: never
   read_only: true
   tmpfs:
     - /tmp
@@ -25,14 +25,23 @@ x-tocsin: &tocsin
 # The name of a node is its host name.
 x-node: &node
   <<: *tocsin
+  command: ["serve"]
+  env_file:
+    - path: .env
+      required: false
   environment:
-    TOCSIN_CLUSTER: tocsin-1=tocsin-1,tocsin-2=tocsin-2,tocsin-3=tocsin-3
-    TOCSIN_CLUSTER_TLS: /cluster-tls
+    # Entries of .env that are not for the nodes.
+    GRAFANA_PASSWORD: ""
+    POSTGRES_PASSWORD: ""
+    TOCSIN_IMAGE: ""
+    TOCSIN_HOST: ${TOCSIN_HOST:-0.0.0.0}
+    TOCSIN_CLUSTER: ${TOCSIN_CLUSTER:-tocsin-1=tocsin-1,tocsin-2=tocsin-2,tocsin-3=tocsin-3}
+    TOCSIN_CLUSTER_TLS: ${TOCSIN_CLUSTER_TLS:-/cluster-tls}
     # Only what is in Docker's networks reaches the nodes.
-    TOCSIN_TRUSTED_PROXIES: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
-    TOCSIN_PUBLIC_METRICS: "true"
+    TOCSIN_TRUSTED_PROXIES: ${TOCSIN_TRUSTED_PROXIES:-10.0.0.0/8,172.16.0.0/12,192.168.0.0/16}
+    TOCSIN_PUBLIC_METRICS: ${TOCSIN_PUBLIC_METRICS:-true}
     TOCSIN_BOOTSTRAP_KEY: ${TOCSIN_BOOTSTRAP_KEY:?docs/operations/deployment.md says how to make deploy/.env}
-    # Without a value: handed on where .env has one.
+    # These may also come from the shell.
     TOCSIN_EGRESS_ALLOW:
     TOCSIN_RATE_LIMIT:
     TOCSIN_SECRET_KEY:
@@ -40,15 +49,7 @@ x-node: &node
     certificates:
       condition: service_completed_successfully
   healthcheck:
-    test:
-      - CMD
-      - python
-      - -ISc
-      - |-
-        import socket
-        s = socket.create_connection(("127.0.0.1", 8080), 4)
-        s.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
-        raise SystemExit(b" 200 " not in s.recv(32))
+    test: ["CMD", "python", "-Im", "tocsin.cli.host.health_probe", "/readyz"]
     interval: 5s
     timeout: 5s
     retries: 3
@@ -70,6 +71,9 @@ services:
 
   tocsin-1:
     <<: *node
+    build:
+      context: ..
+    pull_policy: missing
     hostname: tocsin-1
     volumes:
       - tocsin-1:/data

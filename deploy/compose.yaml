@@ -1,5 +1,5 @@
 # Three Tocsin nodes on one PostgreSQL, behind HAProxy, with Prometheus and Grafana.
-# docs/operations/deployment.md says how to start it. Passwords and addresses come from deploy/.env.
+# docs/operations/deployment.md says how to start it. Passwords and settings come from deploy/.env.
 
 name: tocsin
 
@@ -11,20 +11,28 @@ x-logging: &logging
 
 x-tocsin: &tocsin
   image: ${TOCSIN_IMAGE:-tocsin:local}
-  build:
-    context: ..
-  environment: &tocsin-environment
-    TOCSIN_DATABASE: postgresql://tocsin:${POSTGRES_PASSWORD:?docs/operations/deployment.md says how to make deploy/.env}@postgres:5432/tocsin
+  # Only the first service of an upgrade builds or pulls it: parallel builds of one tag can fail.
+  pull_policy: never
+  env_file:
+    - path: .env
+      required: false
+  environment:
+    # Entries of .env that are not for the nodes.
+    GRAFANA_PASSWORD: ""
+    POSTGRES_PASSWORD: ""
+    TOCSIN_IMAGE: ""
+    TOCSIN_HOST: ${TOCSIN_HOST:-0.0.0.0}
+    TOCSIN_DATABASE: ${TOCSIN_DATABASE:-postgresql://tocsin:${POSTGRES_PASSWORD}@postgres:5432/tocsin}
     # Only HAProxy and Prometheus reach the nodes, by Docker's networks.
-    TOCSIN_TRUSTED_PROXIES: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
-    TOCSIN_PUBLIC_METRICS: "true"
+    TOCSIN_TRUSTED_PROXIES: ${TOCSIN_TRUSTED_PROXIES:-10.0.0.0/8,172.16.0.0/12,192.168.0.0/16}
+    TOCSIN_PUBLIC_METRICS: ${TOCSIN_PUBLIC_METRICS:-true}
     TOCSIN_BOOTSTRAP_KEY: ${TOCSIN_BOOTSTRAP_KEY:?docs/operations/deployment.md says how to make deploy/.env}
-    # Without a value: handed on where .env has one.
+    # These may also come from the shell.
     TOCSIN_EGRESS_ALLOW:
     TOCSIN_RATE_LIMIT:
     # Without it there are no secrets, and calls are not signed.
     TOCSIN_SECRET_KEY:
-    TOCSIN_REDIS: redis://redis:6379/0
+    TOCSIN_REDIS: ${TOCSIN_REDIS:-redis://redis:6379/0}
   read_only: true
   tmpfs:
     - /tmp
@@ -38,6 +46,7 @@ x-tocsin: &tocsin
 # The name of a node is its host name, so that it is the same after a restart.
 x-node: &node
   <<: *tocsin
+  command: ["serve"]
   depends_on:
     postgres:
       condition: service_healthy
@@ -45,15 +54,7 @@ x-node: &node
       condition: service_completed_successfully
   # Ready, not only alive as in the image: `docker compose ps` and `up --wait` tell who fires.
   healthcheck:
-    test:
-      - CMD
-      - python
-      - -ISc
-      - |-
-        import socket
-        s = socket.create_connection(("127.0.0.1", 8080), 4)
-        s.sendall(b"GET /readyz HTTP/1.0\r\n\r\n")
-        raise SystemExit(b" 200 " not in s.recv(32))
+    test: ["CMD", "python", "-Im", "tocsin.cli.host.health_probe", "/readyz"]
     interval: 5s
     timeout: 5s
     retries: 3
@@ -135,6 +136,9 @@ services:
   # update before a node is replaced.
   migrate:
     <<: *tocsin
+    build:
+      context: ..
+    pull_policy: missing
     command: ["migrate"]
     depends_on:
       postgres:

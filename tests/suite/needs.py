@@ -367,6 +367,7 @@ NEEDS: dict[str, Need] = {
         Program("borg", apt="borgbackup", conda="borgbackup", brew="borgbackup"),
         Program("curl", apt="curl", brew="curl"),
         Program("dnsmasq", apt="dnsmasq-base", brew="dnsmasq"),
+        Program("docker-compose", conda="docker-compose>=2.24", brew="docker-compose"),
         Program("etcd", "etcd etcdctl", apt="etcd-server etcd-client", brew="etcd"),
         Program("faketime", apt="faketime", conda="libfaketime"),
         Program("go", apt="golang-go", brew="go"),

@@ -19,7 +19,18 @@ import promql_parser
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 from tests.support import build
-from tests.unit.deploy_files import DEPLOY, KUBERNETES, ROOT, manifest, nodes, pod, read
+from tests.unit.deploy_files import (
+    DEPLOY,
+    KUBERNETES,
+    ROOT,
+    dockerfile,
+    instruction,
+    manifest,
+    nodes,
+    pod,
+    read,
+    with_defaults,
+)
 
 from tocsin.cli.host.catalogue import settings_catalogue
 from tocsin.domain.counters import ExecutionCounters
@@ -327,28 +338,11 @@ def test_the_dashboard_is_provisioned_with_its_data_source(series: Series) -> No
 # --- The image
 
 
-def dockerfile() -> str:
-    """The Dockerfile with continued lines joined."""
-    return (ROOT / "Dockerfile").read_text(encoding="utf-8").replace("\\\n", " ")
-
-
-def instruction(name: str) -> list[str]:
-    return re.findall(rf"^{name} +(.*)$", dockerfile(), flags=re.MULTILINE)
-
-
 def test_the_image_stops_gracefully_and_runs_unprivileged() -> None:
     assert instruction("USER") == ["10001:10001"]
     assert instruction("STOPSIGNAL") == ["SIGTERM"]
     assert json.loads(instruction("ENTRYPOINT")[0]) == ["tocsin"]
     assert json.loads(instruction("CMD")[0]) == ["serve", "--host", "0.0.0.0"]
-
-
-def test_the_health_check_of_the_image_is_valid_python() -> None:
-    [line] = instruction("HEALTHCHECK")
-    command = json.loads(line[line.index("[") :])
-    assert command[:2] == ["python", "-ISc"]
-    compile(command[2], "HEALTHCHECK", "exec")
-    assert "GET /healthz HTTP/1.0\\r\\n\\r\\n" in command[2]
 
 
 def test_the_image_compiles_only_existing_modules() -> None:
@@ -504,7 +498,7 @@ def test_no_password_is_in_the_compose_file() -> None:
     defaults = dict(re.findall(r"\$\{(\w+):-([^}]*)\}", text))
     assert required == {"POSTGRES_PASSWORD", "GRAFANA_PASSWORD", "TOCSIN_BOOTSTRAP_KEY"}
     assert all(given[name] == "change-me" for name in required)
-    assert set(given) - required == set(defaults) - {"TOCSIN_IMAGE"}
+    assert set(given) - required == {name for name in defaults if not name.startswith("TOCSIN_")}
     for name in set(given) - required:
         assert given[name] == defaults[name]
         assert given[name].startswith("127.0.0.1:"), "not to be reached from outside by default"
@@ -515,6 +509,12 @@ def test_a_stopping_node_is_given_its_shutdown_grace(compose: dict[str, Any]) ->
     for name in nodes():
         given = parse_duration(compose["services"][name]["stop_grace_period"])
         assert given > Settings.model_validate({}).shutdown_grace + API_GRACE_MS
+
+
+def test_the_documented_container_has_time_to_stop_and_a_public_url() -> None:
+    manual = (ROOT / "docs/operations/deployment.md").read_text("utf-8").replace("\\\n", "")
+    [seconds] = re.findall(r"docker run .*--stop-timeout (\d+) .*TOCSIN_PUBLIC_URL=", manual)
+    assert int(seconds) * 1_000 > Settings.model_validate({}).shutdown_grace + API_GRACE_MS
 
 
 def test_all_nodes_are_load_balanced_and_scraped() -> None:
@@ -539,7 +539,7 @@ def test_unused_connections_are_closed_by_the_proxy_and_not_by_the_node() -> Non
 
 def test_third_party_images_have_pinned_versions(compose: dict[str, Any]) -> None:
     for name, service in compose["services"].items():
-        if "build" not in service:
+        if "TOCSIN_IMAGE" not in service["image"]:
             assert re.search(r":v?\d", service["image"]), name
 
 
@@ -550,7 +550,7 @@ def environments() -> Iterator[tuple[str, Mapping[str, str | None]]]:
     """Every environment of a node, by file."""
     given = " ".join(instruction("ENV"))
     yield "Dockerfile", dict(re.findall(r"(TOCSIN_\w+)=(\S+)", given))
-    yield "compose.yaml", read(DEPLOY / "compose.yaml")["x-tocsin"]["environment"]
+    yield "compose.yaml", with_defaults(read(DEPLOY / "compose.yaml")["x-tocsin"]["environment"])
     lines = (KUBERNETES / "tocsin.env").read_text(encoding="utf-8").splitlines()
     yield "tocsin.env", dict(line.split("=", 1) for line in lines if not line.startswith("#"))
     yield "secret.example.yaml", read(KUBERNETES / "secret.example.yaml")["stringData"]

@@ -8,7 +8,7 @@ from typing import Any
 
 import kubernetes_validate  # type: ignore[import-untyped]
 import pytest
-from tests.unit.deploy_files import DEPLOY, manifest, nodes, pod, read, shell
+from tests.unit.deploy_files import DEPLOY, manifest, nodes, pod, read, shell, with_defaults
 
 from tocsin.cli.host.catalogue import settings_catalogue
 from tocsin.cluster.addresses import Address
@@ -32,7 +32,7 @@ def settings_of(environment: dict[str, Any]) -> Settings:
 def test_a_node_of_compose_lists_all_and_keeps_its_data(name: str) -> None:
     service = SERVICES[name]
     own = {"TOCSIN_NODE_NAME": service["hostname"], "TOCSIN_BOOTSTRAP_KEY": None}
-    settings = settings_of(service["environment"] | own)
+    settings = settings_of(with_defaults(service["environment"]) | own)
     assert settings.node_name == name
     assert PeerDiscovery.parse(settings.cluster).listed == {one: Address(one) for one in nodes()}
     assert service["volumes"] == [f"{name}:/data", f"cluster-tls:{settings.cluster_tls}:ro"]
