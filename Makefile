@@ -120,9 +120,9 @@ clean:  ## Remove build output and environments; keep data/
 	rm -rf .venv .tools dist .mypy_cache .ruff_cache .hypothesis .import_linter_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +
 
-# --inexact leaves the development packages where they are.
+# --inexact leaves the development packages where they are. The form for a calendar needs `holidays`.
 $(INSTALLED): pyproject.toml uv.lock | $(UV)
-	$(SYNC) --no-default-groups --inexact
+	$(SYNC) --no-default-groups --extra holidays --inexact
 	@touch $@
 
 $(SYNCED): pyproject.toml uv.lock | $(UV)

@@ -1,6 +1,5 @@
 """Cloud credentials on a node that lacks their library."""
 
-import shlex
 import sys
 
 import pytest
@@ -19,4 +18,4 @@ async def test_a_missing_extra_names_the_install_command(api, monkeypatch, kind,
     monkeypatch.setitem(sys.modules, module, None)
     fields = {"type": kind, "origins": ["https://api.example.com"], "node_identity": True}
     response = await api.ask("PUT", "/api/v1/credentials/cloud", status=422, json=fields)
-    assert shlex.join(install_command(extra)) in response.text
+    assert install_command(extra) in response.text

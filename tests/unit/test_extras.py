@@ -79,20 +79,21 @@ def libraries(extra: str) -> list[str]:
 
 @pytest.mark.parametrize("extra", EXTRAS)
 @pytest.mark.parametrize(
-    ("pip", "installer"),
+    ("module", "uv", "installer"),
     [
-        (ModuleType("pip"), ["/my env/python", "-m", "pip", "install"]),
-        (None, ["uv", "pip", "install", "--python", "/my env/python"]),
+        ("pip", "/opt/uv", "'/my env/python' -m pip install"),
+        ("ensurepip", "/opt/uv", "/opt/uv pip install --python '/my env/python'"),
+        ("ensurepip", None, "'/my env/python' -m ensurepip && '/my env/python' -m pip install"),
     ],
-    ids=["pip", "uv"],
+    ids=["pip", "uv", "neither"],
 )
 def test_the_message_installs_the_libraries_of_the_extra_into_this_environment(
-    monkeypatch: pytest.MonkeyPatch, extra: str, pip: ModuleType | None, installer: list[str]
+    monkeypatch: pytest.MonkeyPatch, extra: str, module: str, uv: str | None, installer: str
 ) -> None:
     monkeypatch.setattr(sys, "executable", "/my env/python")
-    monkeypatch.setattr(extras, "find_spec", {"pip": pip}.get)
+    monkeypatch.setattr(extras, "find_spec", {module: ModuleType(module)}.get)
+    monkeypatch.setattr("shutil.which", {"uv": uv}.get)
     with pytest.raises(extras.MissingExtra, match=f"library is not .* the {extra} extra") as error:
         extras.require_extra(extra, "library")
-    command = shlex.split(str(error.value).partition(": ")[2])
-    assert command[: len(installer)] == installer
-    assert command[len(installer) :] == libraries(extra) != []
+    assert libraries(extra)
+    assert str(error.value).endswith(f": {installer} {shlex.join(libraries(extra))}")

@@ -1,6 +1,7 @@
 """Checks that optional dependencies are installed."""
 
 import shlex
+import shutil
 import sys
 from functools import cache
 from importlib.util import find_spec
@@ -32,20 +33,25 @@ def describe_missing(extra: str, module: str) -> str:
     """Return the message for a missing module, with the command that installs its extra."""
     return (
         f"{module} is not installed; to add the {extra} extra, run on the server: "
-        f"{shlex.join(install_command(extra))}"
+        f"{install_command(extra)}"
     )
 
 
-def install_command(extra: str) -> list[str]:
-    """Return the command that installs an extra's libraries into the running environment.
+def install_command(extra: str) -> str:
+    """Return the shell command that installs an extra's libraries into the running environment.
 
     It never names Tocsin itself: Tocsin is on no package index, so anyone could publish a package
     under that name.
     """
+    python, libraries = shlex.quote(sys.executable), shlex.join(_requirements(extra))
+    with_pip = f"{python} -m pip install {libraries}"
     if is_installed("pip"):
-        return [sys.executable, "-m", "pip", "install", *_requirements(extra)]
-    # The environments that uv creates have no pip.
-    return ["uv", "pip", "install", "--python", sys.executable, *_requirements(extra)]
+        return with_pip
+    # The environments that uv creates have no pip, and that uv may not be on the PATH.
+    uv = shutil.which("uv")
+    if uv is None and is_installed("ensurepip"):
+        return f"{python} -m ensurepip && {with_pip}"
+    return f"{shlex.quote(uv or 'uv')} pip install --python {python} {libraries}"
 
 
 @cache
