@@ -200,6 +200,14 @@ def test_the_scheduler_process_of_the_manual_outlasts_web_workers(tmp_path, endi
     assert (tmp_path / "result").read_text() == "7"
 
 
+def test_start_is_refused_on_a_python_without_the_exit_hook(tmp_path, monkeypatch):
+    node = tocsin.Node(database=f"sqlite:///{tmp_path}/jobs.db")
+    monkeypatch.delattr("threading._register_atexit")
+    with pytest.raises(RuntimeError, match="use `async with Node"):
+        node.start()
+    assert not (tmp_path / "jobs.db").exists()
+
+
 def test_a_generator_behind_a_decorator_fails_unless_that_consumes_it(tmp_path, request):
     request.addfinalizer(declared.clear)
 

@@ -118,3 +118,17 @@ def test_a_python_without_sessions_is_refused_with_the_cure(
     monkeypatch.setitem(session._FUNCTIONS, "sqlite3session_not_built_in", (None, []))
     with pytest.raises(StoreError, match=r"session extension.*use the Python of Debian"):
         session.load_library.__wrapped__()
+
+
+def test_a_python_with_an_unknown_connection_layout_is_refused(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(session, "NEWEST_PYTHON", (3, 10))
+    with pytest.raises(StoreError, match=r"replication needs CPython .* is cpython 3\."):
+        session.load_library.__wrapped__()
+
+
+def test_the_native_handle_is_that_of_the_connection(driver: sqlite3.Connection) -> None:
+    limit = sqlite3.SQLITE_LIMIT_LENGTH
+    driver.setlimit(limit, 54_321)
+    assert session.load_library().sqlite3_limit(session._native_handle(driver), limit, -1) == 54_321

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Sequence
 from logging.handlers import RotatingFileHandler
 from pathlib import Path
 from queue import Empty, SimpleQueue
-from typing import Any, Protocol, TextIO, TypeAlias
+from typing import Protocol, TextIO, TypeAlias
 
 MAX_WAITING = 20_000
 """Maximum lines queued per sink."""
@@ -73,7 +73,9 @@ class FileSink:
 
     def __init__(self, path: Path, *, max_bytes: int, count: int) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
-        self._file = _UnbufferedRotatingHandler(path, maxBytes=max_bytes, backupCount=count)
+        self._path = path.absolute()
+        self._file = self._path.open("ab", buffering=0)
+        self._count = count
         self._max_bytes = max_bytes
         self._torn = False
 
@@ -86,12 +88,25 @@ class FileSink:
         """Close the file."""
         self._file.close()
 
+    def _descriptor(self) -> int:
+        if self._file.closed:
+            self._file = self._path.open("ab", buffering=0)
+        return self._file.fileno()
+
+    def _rotate(self) -> None:
+        if self._count:
+            self._file.close()
+            # With `delay`, the handler only renames the files.
+            RotatingFileHandler(self._path, backupCount=self._count, delay=True).doRollover()
+        else:
+            self._file.truncate(0)
+
     def _append_with_rotation(self, data: bytes) -> None:
-        fd = self._file.descriptor()
+        fd = self._descriptor()
         size = os.fstat(fd).st_size
         if size and size + len(data) > self._max_bytes:
-            self._file.doRollover()
-            fd, size = self._file.descriptor(), 0
+            self._rotate()
+            fd, size = self._descriptor(), 0
             self._torn = False
         try:
             # If a full disk left a partial line, start a new line first.
@@ -100,25 +115,6 @@ class FileSink:
             self._torn = os.fstat(fd).st_size > size or self._torn
             raise
         self._torn = False
-
-
-class _UnbufferedRotatingHandler(RotatingFileHandler):
-    """An unbuffered rotating file, so that failed writes are not flushed later."""
-
-    def descriptor(self) -> int:
-        """Return the log file's descriptor, reopening the file if a rotation left it closed."""
-        if self.stream is None:
-            self.stream = self._open()
-        return self.stream.fileno()
-
-    def _open(self) -> Any:
-        return Path(self.baseFilename).open("ab", buffering=0)
-
-    def doRollover(self) -> None:  # noqa: N802
-        if self.backupCount:
-            super().doRollover()
-        else:
-            os.ftruncate(self.descriptor(), 0)
 
 
 class LogWriter:

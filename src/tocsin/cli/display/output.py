@@ -1,5 +1,6 @@
 """Command output: tables, detail views and JSON."""
 
+import os
 import sys
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import zip_longest
@@ -64,7 +65,7 @@ STATE_STYLES = {
 def console() -> SanitizingConsole:
     """Return a console for standard output, coloured only on a terminal without ``NO_COLOR``."""
     plain = SanitizingConsole(highlight=False, emoji=False)
-    if plain.is_terminal or "COLUMNS" in plain._environ:
+    if plain.is_terminal or "COLUMNS" in os.environ:
         return plain
     return SanitizingConsole(highlight=False, emoji=False, width=UNLIMITED_WIDTH)
 

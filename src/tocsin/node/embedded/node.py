@@ -133,6 +133,13 @@ class Node:
         """
         if self._host is not None and not self._host.stopped.done():
             raise RuntimeError("this node is already running")
+        # `atexit` is too late: by then the thread pools that store the last results are closed.
+        register_exit_hook = getattr(threading, "_register_atexit", None)
+        if register_exit_hook is None:
+            raise RuntimeError(
+                "this Python cannot stop a background node at exit, so its last results would be "
+                "lost; use `async with Node(...)`"
+            )
         _check_host_process()
         host_process.refuse_gunicorn_master()
         self._clients_only = host_process.is_import_in_pool_child()
@@ -144,8 +151,7 @@ class Node:
             raise
         # Exit hooks run in reverse order, and that of process pools must follow the functions.
         importlib.import_module("concurrent.futures.process")
-        # `atexit` is too late: by then the thread pools that store the last results are closed.
-        threading._register_atexit(self.stop)  # type: ignore[attr-defined]
+        register_exit_hook(self.stop)
         return self
 
     def stop(self) -> None:

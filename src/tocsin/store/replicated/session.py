@@ -17,6 +17,9 @@ from typing import Any
 
 from tocsin.domain.errors import StoreError
 
+NEWEST_PYTHON = (3, 15)
+"""The last version known to fit `_native_handle`. A wrong pointer could damage the database."""
+
 _Filter = CFUNCTYPE(c_int, c_void_p, c_char_p)
 _Conflict = CFUNCTYPE(c_int, c_void_p, c_int, c_void_p)
 _FUNCTIONS: dict[str, tuple[Any, list[Any]]] = {
@@ -45,7 +48,12 @@ class UniqueConflict(ReplicaUnusable):
 
 @cache
 def load_library() -> ctypes.CDLL:
-    """Load the SQLite library; raises ``StoreError`` if it lacks the session extension."""
+    """Load the SQLite library; raises ``StoreError`` if this Python cannot use its sessions."""
+    if sys.implementation.name != "cpython" or sys.version_info[:2] > NEWEST_PYTHON:
+        raise StoreError(
+            f"replication needs CPython 3.11 to 3.{NEWEST_PYTHON[1]}, and {sys.executable} is "
+            f"{sys.implementation.name} 3.{sys.version_info[1]}; use one of them or Tocsin's image"
+        )
     try:
         # The module's handle also resolves symbols of linked libraries.
         found = ctypes.CDLL(getattr(_sqlite3, "__file__", None))
