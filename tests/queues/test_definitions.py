@@ -3,6 +3,7 @@
 import subprocess
 import sys
 
+import aiormq
 import pytest
 import typer
 
@@ -12,6 +13,7 @@ from tocsin.cli.jobs.definition import build_job_definition
 from tocsin.client.definitions import JobFields, job_of
 from tocsin.delivery.executors.amqp import AmqpExecutor
 from tocsin.delivery.executors.sqs import SqsExecutor
+from tocsin.delivery.queues.amqp_pool import MAX_CHANNELS
 from tocsin.node.settings import Settings
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.targets.registry import read_target
@@ -117,3 +119,8 @@ def test_invalid_inputs_are_rejected(text):
 def test_node_does_not_import_the_client_libraries():
     code = "import sys, tocsin.node.node; assert not {'aiormq', 'botocore'} & set(sys.modules)"
     subprocess.run([sys.executable, "-c", code], check=True)
+
+
+async def test_the_frame_queue_of_aiormq_has_room_for_every_channel():
+    connection = aiormq.Connection("amqp://localhost")  # It does not connect.
+    assert connection.write_queue.maxsize >= 4 * MAX_CHANNELS

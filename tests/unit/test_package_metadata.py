@@ -9,10 +9,10 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from tests.support.installing import UV
 from tests.support.process import INSTALLER_ENVIRONMENT
 
 ROOT = Path(__file__).parents[2]
-UV = shutil.which("uv") or str(ROOT / ".tools/bin/uv")
 LINKS = re.compile(r"\]\(([^)\s]+)\)")
 
 

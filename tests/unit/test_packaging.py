@@ -4,17 +4,16 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import sys
 import tarfile
 import zipfile
 from pathlib import Path
 
 import pytest
+from tests.support.installing import UV, run
 from tests.support.process import INSTALLER_ENVIRONMENT, Tocsin
 
 ROOT = Path(__file__).parents[2]
-UV = shutil.which("uv") or str(ROOT / ".tools/bin/uv")
 
 PAGE = "made by Node.js "
 
@@ -27,12 +26,6 @@ def old_node(tmp_path: Path) -> dict[str, str]:
     (programs / "node").write_text("#!/bin/sh\necho v12.22.9\n")
     (programs / "node").chmod(0o755)
     return INSTALLER_ENVIRONMENT | {"PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
-
-
-def run(*command: str, cwd: Path, env: dict[str, str] = INSTALLER_ENVIRONMENT) -> str:
-    ended = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True, check=False)
-    assert ended.returncode == 0, ended.stderr[-4_000:]
-    return ended.stdout
 
 
 class Installed(Tocsin):

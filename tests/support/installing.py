@@ -1,0 +1,16 @@
+"""Running installers, with the machine's settings for its package index."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+from tests.suite.needs import TOOLS
+from tests.support.process import INSTALLER_ENVIRONMENT
+
+UV = shutil.which("uv") or str(TOOLS / "bin/uv")
+
+
+def run(*command: str | Path, cwd: Path, env: dict[str, str] = INSTALLER_ENVIRONMENT) -> str:
+    ended = subprocess.run(command, cwd=cwd, env=env, capture_output=True, text=True, check=False)
+    assert ended.returncode == 0, ended.stdout[-8_000:] + ended.stderr[-4_000:]
+    return ended.stdout
