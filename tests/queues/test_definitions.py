@@ -106,7 +106,7 @@ async def test_missing_extra_names_the_install_command(api, monkeypatch):
     assert not capabilities()
     response = await api.ask("POST", JOBS, status=422, json=JOB | {"target": AMQP})
     assert " 'aio-pika>=" in response.text
-    with pytest.raises(ValueError, match=r"pip install .*'botocore>="):
+    with pytest.raises(ValueError, match=r"pip install .*'botocore<2,>="):
         Settings(sqs_inputs=f"aws={SQS['sqs']}")
 
 

@@ -113,7 +113,8 @@ def without_full_reads(lines: list[str]) -> list[str]:
     """The lines, after a check that no large table is read whole."""
     for line in lines:
         scanned = re.match(r"SCAN (\w+)( USING (COVERING )?INDEX (\w+))?", line)
-        is_small = line.endswith("CONSTANT ROWS") or (scanned is not None and scanned[1] in SMALL)
+        is_constant = line.endswith(("CONSTANT ROWS", "-ROW VALUES CLAUSE"))
+        is_small = is_constant or (scanned is not None and scanned[1] in SMALL)
         if scanned is not None and not is_small:
             by_index = scanned[4]
             # A partial index may be read whole, because it holds little.
@@ -365,7 +366,7 @@ def test_jobs_by_their_last_result_are_read_in_the_order_of_their_ids(
     plans.prepare(note)
     query = JobQuery(sort=JobSort.LAST_RESULT, descending=descending, limit=1, now=NOW)
     lines = plans.of(lambda c: Within(c, STATEMENTS).list_jobs(query))
-    assert way in lines
+    assert way in [line.replace("COVERING ", "") for line in lines]
     assert not [line for line in lines if "ORDER BY" in line]
 
 
