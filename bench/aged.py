@@ -20,7 +20,7 @@ from bench.context import MASTER_KEY, Bench
 from bench.jobs import target
 from bench.nodes import Cluster
 from tocsin.domain.instant import DAY, MINUTE, parse_instant
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.common.ids import min_id_at_time
 
 DAYS = 400
 JOBS = 500

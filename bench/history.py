@@ -18,8 +18,8 @@ from tocsin.domain.execution import ResponseExcerpt, State
 from tocsin.domain.planning import plan_fires
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.postgres import PostgresStore
-from tocsin.store.sql.ids import min_id_at_time
-from tocsin.store.sql.rows import dump_json
+from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.rows import dump_json
 
 Query = Callable[[], Awaitable[object]]
 

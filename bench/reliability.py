@@ -26,10 +26,10 @@ from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.period import Period
 from tocsin.node import databases
 from tocsin.services.common.ids import Uuid7
+from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.reliability.days import merge_daily_counts
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.reliability.tables import reliability_days
-from tocsin.store.sql.upsert import upsert_rows
 
 JOBS = 10_000
 FIRES = 50_000

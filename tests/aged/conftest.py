@@ -5,7 +5,7 @@ from tests.api.access import guarded
 from tests.api.harness import serving
 from tests.support.stores import make_store
 from tocsin.services.stats import timeline_periods
-from tocsin.store.sql import scans
+from tocsin.store.sql.common import scans
 
 
 @pytest.fixture(params=["sqlite", pytest.param("postgres", marks=pytest.mark.exhaustive)])

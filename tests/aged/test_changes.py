@@ -9,7 +9,7 @@ from tests.api.access import guarded
 from tests.api.operations import API, Operations
 from tests.support import build
 from tests.support.stores import make_store
-from tocsin.store.sql import scans
+from tocsin.store.sql.common import scans
 
 NOT_MEASURED = {
     f"{API}/cluster/members": "the members are stored in etcd",

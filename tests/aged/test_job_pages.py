@@ -11,7 +11,7 @@ from tests.support.build import DAY, MINUTE
 from tocsin.domain.instant import format_instant
 from tocsin.domain.job import JobStatus
 from tocsin.store.port import JobSort
-from tocsin.store.sql import job_scans
+from tocsin.store.sql.jobs import scans
 
 STATUSES = [one.value for one in JobStatus]
 
@@ -54,7 +54,7 @@ def matches(job, status=(), tag=(), kind=None, last_result=None):
 
 @pytest.mark.parametrize("store_kind", ["sqlite", "postgres"])
 async def test_pages_equal_the_filtered_and_sorted_jobs(api, monkeypatch):
-    monkeypatch.setattr(job_scans, "MIN_STEP", 1)
+    monkeypatch.setattr(scans, "MIN_STEP", 1)
     rng = random.Random(1)
     names = ["reused" if n % 9 == 0 else f"job-{n}" for n in rng.sample(range(80), 80)]
     jobs = [await add_job(api, rng, name) for name in names]

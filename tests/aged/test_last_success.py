@@ -14,9 +14,9 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.execution import Reason, State
 from tocsin.domain.instant import format_instant
 from tocsin.domain.retention import Retention
-from tocsin.store.sql import scans
-from tocsin.store.sql.history import MOVING_UNTIL_KEY, rewind_positions
-from tocsin.store.sql.success_gaps import find_gap, store_gap
+from tocsin.store.sql.common import scans
+from tocsin.store.sql.executions.success_gaps import find_gap, store_gap
+from tocsin.store.sql.maintenance.retention import MOVING_UNTIL_KEY, rewind_positions
 from tocsin.store.sql.tables import executions
 
 

@@ -10,7 +10,7 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tocsin.domain.execution import State, execution_id
 from tocsin.domain.hooks import DELIVERY
 from tocsin.domain.instant import format_instant
-from tocsin.store.sql import scans
+from tocsin.store.sql.common import scans
 from tocsin.store.sql.monitoring_tables import incident_subjects
 from tocsin.store.sql.tables import audit, requests, tallies
 

@@ -15,7 +15,9 @@ from tocsin.domain.instant import format_instant
 from tocsin.domain.job import JobStatus
 from tocsin.services.stats import timeline
 from tocsin.store.port import JobQuery, JobSort
-from tocsin.store.sql import counters, execution_list, job_filters
+from tocsin.store.sql.executions import listing
+from tocsin.store.sql.jobs import filters as job_filters
+from tocsin.store.sql.stats import counters
 from tocsin.store.sql.tables import health, job_tags, jobs
 
 RARE_MATCHES = [
@@ -57,7 +59,7 @@ def needs_every_job(status, path, params):
 async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatch, status):
     monkeypatch.setattr(timeline, "MAX_JOBS", 20)
     monkeypatch.setattr(timeline, "_CACHE_TTL", 0)
-    monkeypatch.setattr(execution_list, "MAX_MERGED_JOBS", 20)
+    monkeypatch.setattr(listing, "MAX_MERGED_JOBS", 20)
     api, costs = installation.api, []
     once = await api.create(schedule={"at": format_instant(NOW + DAY)}, tags=["busy"])
     for name, action in (("idle-1", "pause"), ("idle-2", "cancel")):

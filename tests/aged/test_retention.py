@@ -18,8 +18,8 @@ from tocsin.domain.retention import Retention
 from tocsin.engine.maintenance import retention, rollups
 from tocsin.engine.maintenance.retention import ExecutionRetention
 from tocsin.engine.maintenance.rollups import RollupUpdater
-from tocsin.store.sql import job_history
-from tocsin.store.sql.deferred_tables import output_chunks
+from tocsin.store.sql.deferred.tables import output_chunks
+from tocsin.store.sql.maintenance import job_retention
 
 NEWEST_KEPT = 50
 ONCE = {"retry": {"max_attempts": 1}}
@@ -64,7 +64,7 @@ async def run(api, count, step, *, fails=lambda: False):
 
 
 async def test_a_large_batch_visits_a_bounded_number_of_jobs(api, monkeypatch):
-    monkeypatch.setattr(job_history, "MAX_JOBS", 2)
+    monkeypatch.setattr(job_retention, "MAX_JOBS", 2)
     for number in range(5):
         await api.create(name=f"job-{number}", schedule={"every": "1h"})
     await run(api, 1, HOUR)

@@ -9,7 +9,8 @@ from tests.aged.pages import ids, read_pages
 from tests.api.harness import EXECUTIONS
 from tocsin.domain.execution import ErrorKind
 from tocsin.store.port import ExecutionQuery
-from tocsin.store.sql import execution_list, scans
+from tocsin.store.sql.common import scans
+from tocsin.store.sql.executions import listing
 
 
 @pytest.fixture
@@ -25,7 +26,7 @@ async def test_executions(installation, monkeypatch, merged_jobs):
     (everything,) = await read_pages(api, EXECUTIONS)
     (quiet,) = await read_pages(api, EXECUTIONS, QUIET)
     monkeypatch.setattr(scans, "SCAN_LIMIT", 4)
-    monkeypatch.setattr(execution_list, "MAX_MERGED_JOBS", merged_jobs)
+    monkeypatch.setattr(listing, "MAX_MERGED_JOBS", merged_jobs)
     states = [None, ["succeeded"], ["failed", "pending", "succeeded", "skipped"]]
     for sort, state, (name, value) in product(
         ("fire_time", "-fire_time"), states, [("tag", "busy"), ("tag", "idle"), ("job", "kept")]

@@ -14,8 +14,8 @@ from tocsin.domain.deferral import Deferral, OnSilence
 from tocsin.domain.deferred import Phase, WorkerResult, assign_worker, finish, heartbeat
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.store.sql import history
-from tocsin.store.sql.deferred_tables import deferred_attempts, output_chunks
+from tocsin.store.sql.deferred.tables import deferred_attempts, output_chunks
+from tocsin.store.sql.maintenance import retention
 
 __all__ = ["lab"]
 
@@ -381,7 +381,7 @@ async def test_the_beginning_and_end_of_long_output_are_kept_until_the_retention
     await lab.report("output", content="kept")
     store, before = lab.api.store, lab.now() + 3 * DAY
     assert await store.delete_run_history(before=before, limit=100) == 0
-    monkeypatch.setattr(history, "OUTPUT_BATCH", 50)
+    monkeypatch.setattr(retention, "OUTPUT_BATCH", 50)
     assert [await store.delete_history(before=before, limit=9) for _ in "abcd"] == [9, 9, 1, 0]
     for table in (output_chunks, deferred_attempts):
         count = select(func.count()).select_from(table)

@@ -6,7 +6,7 @@ from sqlalchemy import event
 from tests.api.dependencies import instant, short, site
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support.build import DAY, MINUTE
-from tocsin.store.sql import dependencies
+from tocsin.store.sql.dependencies import store as dependencies
 
 __all__ = ["site"]
 

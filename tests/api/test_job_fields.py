@@ -24,7 +24,7 @@ from tocsin.domain.targets.registry import TARGETS
 from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.services.jobs.targets.registry import SCHEMAS
-from tocsin.store.sql.rows import load_json
+from tocsin.store.sql.common.rows import load_json
 
 UI = Path(__file__).parents[2] / "ui/src"
 FULL = json.loads((UI / "lib/full-job.test.json").read_text())

@@ -16,8 +16,8 @@ from tocsin.node.replication.directory import NodeDirectory
 from tocsin.store import sqlite
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.sql.all_tables import metadata
-from tocsin.store.sql.columns import Id
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.common.columns import Id
+from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.transfer import endpoints
 from tocsin.store.transfer.rows import copy_all_tables
 

@@ -9,7 +9,7 @@ from tocsin.domain.execution import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.store.port import Store
-from tocsin.store.sql.base import StoreBase
+from tocsin.store.sql.common.base import StoreBase
 
 
 async def sql(store: Store, statement: str) -> Sequence[object]:

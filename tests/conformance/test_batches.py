@@ -16,8 +16,8 @@ from tocsin.domain.settle import mark_pending
 from tocsin.store import sqlite
 from tocsin.store.postgres import database
 from tocsin.store.postgres.statements import OPTIMISTIC_INSERT_ROWS, PostgresStatements
-from tocsin.store.sql.rows import execution_from_row
-from tocsin.store.sql.statements import ExecutionUpdate, Statements, WriteOutcome
+from tocsin.store.sql.common.rows import execution_from_row
+from tocsin.store.sql.common.statements import ExecutionUpdate, Statements, WriteOutcome
 from tocsin.store.sql.tables import executions, timers
 from tocsin.store.sqlite import engine
 from tocsin.store.sqlite.batches import BatchStatement

@@ -7,8 +7,8 @@ from sqlalchemy import select
 
 from tests.support.build import job
 from tests.support.drive import add
-from tocsin.store.sql.bulk_query import BulkQuery
-from tocsin.store.sql.id_lists import in_ids
+from tocsin.store.sql.common.bulk_query import BulkQuery
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.tables import jobs
 
 

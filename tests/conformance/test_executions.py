@@ -424,7 +424,7 @@ async def test_executions_are_found_by_the_tags_of_their_jobs(
     store: Store, monkeypatch: pytest.MonkeyPatch, few: int
 ) -> None:
     """Whether the jobs are few enough to be looked up or not."""
-    monkeypatch.setattr("tocsin.store.sql.execution_list.MAX_MERGED_JOBS", few)
+    monkeypatch.setattr("tocsin.store.sql.executions.listing.MAX_MERGED_JOBS", few)
     of = {name: job(name, tags=tuple(name)) for name in ("a", "ab", "b", "c")}
     for place, one in enumerate(of.values()):
         rows = [ended(one, NOW + n * MINUTE + place) for n in range(3)]

@@ -8,7 +8,7 @@ from tests.support.build import HOUR, MINUTE, NOW, every
 from tocsin.domain.alerts.incident import Severity, Trouble
 from tocsin.store.port import Store
 from tocsin.store.port.alerts import IncidentQuery
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.common.ids import min_id_at_time
 
 
 async def test_deliveries_are_listed_by_incident_and_by_channel(store: Store) -> None:

@@ -3,7 +3,7 @@
 import pytest
 from sqlalchemy import Text, literal, select
 
-from tocsin.store.sql.json_fields import json_equals, json_has_array, json_includes
+from tocsin.store.sql.common.json_fields import json_equals, json_has_array, json_includes
 
 FIELDS = '"pool":"a_b","on":true,"of":[1,12,3]'
 MATCHES = {

@@ -13,7 +13,7 @@ from tocsin.domain.monitors.model import REPORTS_KEPT, Health, Monitor
 from tocsin.domain.monitors.state import Outage, ReportStatus
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import MonitorEdit, MonitorQuery, MonitorSort, MonitorWithState
-from tocsin.store.sql.base import StoreBase
+from tocsin.store.sql.common.base import StoreBase
 
 HOSTILE = "long " * 2_000 + "\0 \ud83d \U0001f600 ' \" \\ %s :name {}"
 

@@ -19,7 +19,7 @@ from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.retry import RetryPolicy
 from tocsin.engine.maintenance.alert_timers import AlertTimers
-from tocsin.store.sql import alert_transactions
+from tocsin.store.sql.alerts import transactions
 
 
 async def says(desk: AlertDesk, said: ReportStatus, *names: str) -> None:
@@ -96,9 +96,7 @@ async def test_a_healthy_subject_causes_no_alert_work(
 ) -> None:
     await reported(desk)
     decided = []
-    monkeypatch.setattr(
-        alert_transactions, "process_signals", lambda *args, **_: decided.append(args)
-    )
+    monkeypatch.setattr(transactions, "process_signals", lambda *args, **_: decided.append(args))
     await says(desk, ReportStatus.SUCCEEDED, "well")
     await drive.join(desk.store)
     await desk.job("fine")
@@ -109,13 +107,13 @@ async def test_a_healthy_subject_causes_no_alert_work(
 async def test_a_transaction_that_fails_at_its_end_leaves_nothing(
     desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    decide = alert_transactions.process_signals
+    decide = transactions.process_signals
 
     def dies(*args: Any, **more: Any) -> None:
         assert decide(*args, **more)
         raise RuntimeError("before the commit")
 
-    monkeypatch.setattr(alert_transactions, "process_signals", dies)
+    monkeypatch.setattr(transactions, "process_signals", dies)
     with pytest.raises(RuntimeError):
         await reported(desk)
     await says(desk, ReportStatus.SUCCEEDED, "other")
@@ -134,7 +132,7 @@ async def test_a_fault_in_the_alerts_loses_no_result_and_no_alert(
     await drive.join(desk.store)
     # structlog's default renderer takes seconds for a traceback, which would idle the transaction.
     with monkeypatch.context() as broken, capture_logs():
-        broken.setattr(alert_transactions, "save_incidents", fault)
+        broken.setattr(transactions, "save_incidents", fault)
         await recorded(desk)
         await desk.check_monitors()
     assert [one.state for one in await drive.executions(desk.store)] == ["failed"]
@@ -146,13 +144,13 @@ async def test_a_fault_in_the_alerts_loses_no_result_and_no_alert(
 async def test_a_subject_on_which_alerts_fail_holds_up_no_other(
     desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    apply = alert_transactions.apply_signals
+    apply = transactions.apply_signals
 
     def picky(signals: Any, situation: Any, *args: Any, **more: Any) -> Any:
         assert desk.known["bad"].id not in situation.subjects
         return apply(signals, situation, *args, **more)
 
-    monkeypatch.setattr(alert_transactions, "apply_signals", picky)
+    monkeypatch.setattr(transactions, "apply_signals", picky)
     await says(desk, ReportStatus.FAILED, "bad", "good")
     await desk.check_monitors()
     assert desk.news() == ["ops opened good"]
@@ -171,7 +169,7 @@ async def test_a_recovery_does_not_overtake_a_failure_that_was_postponed(
     desk: AlertDesk, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as broken:
-        broken.delattr(alert_transactions, "apply_signals")
+        broken.delattr(transactions, "apply_signals")
         await reported(desk)
     await says(desk, ReportStatus.SUCCEEDED, "it")
     await desk.check_monitors()

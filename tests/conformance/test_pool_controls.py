@@ -24,7 +24,7 @@ from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.settle import settle_attempt
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.pools import PoolUsage
-from tocsin.store.sql import pool_admission, pool_backlog
+from tocsin.store.sql.pools import admission, backlog
 
 
 @pytest.fixture(autouse=True)
@@ -143,8 +143,8 @@ async def test_a_waiter_expires_after_its_own_wait_even_in_a_paused_pool(store):
 
 
 async def test_no_expired_waiter_starts_while_others_are_cancelled(store, monkeypatch):
-    monkeypatch.setattr(pool_admission, "CHUNK", 2)
-    monkeypatch.setattr(pool_backlog, "_EXPIRED", pool_backlog._EXPIRED.limit(2))
+    monkeypatch.setattr(admission, "CHUNK", 2)
+    monkeypatch.setattr(backlog, "_EXPIRED", backlog._EXPIRED.limit(2))
     await put_pool(store, concurrency=0)
     await add_due(store, *one_offs("abcde"))
     await claim(store)

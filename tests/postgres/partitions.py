@@ -5,7 +5,7 @@ import time
 from tests.support.build import DAY, NOW, execution
 from tocsin.domain.execution import Execution, State, close_execution
 from tocsin.domain.job import Job
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.common.ids import min_id_at_time
 
 OLD = NOW - 40 * DAY
 TABLES = "SELECT tablename FROM pg_tables WHERE tablename ~ '^executions_' ORDER BY 1"

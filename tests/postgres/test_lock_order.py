@@ -4,8 +4,8 @@ import pytest
 
 from tests.support import build, drive
 from tests.support.stores import make_store
-from tocsin.store.sql import outcomes
-from tocsin.store.sql.signals import lock_incidents
+from tocsin.store.sql.alerts.signals import lock_incidents
+from tocsin.store.sql.executions import finished_runs
 
 
 @pytest.mark.needs("postgres")
@@ -15,7 +15,7 @@ async def test_a_result_that_locks_incidents_early_fails_the_test(tmp_path, monk
     await drive.join(store)
     await drive.add(store, build.job())
     result = build.succeed(await drive.claim_one(store), build.NOW)
-    monkeypatch.setattr(outcomes, "advance_windows", lambda conn, _: lock_incidents(conn))
+    monkeypatch.setattr(finished_runs, "advance_windows", lambda conn, _: lock_incidents(conn))
     with pytest.raises(pytest.fail.Exception, match="health while it holds last_incident"):
         await drive.record(store, result)
     await store.close()

@@ -37,9 +37,11 @@ from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
 from tocsin.store.postgres import database
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements, raw_connection
-from tocsin.store.sql import counters, history, live
-from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.statements import ClaimExclusions, ExecutionUpdate
+from tocsin.store.sql.common.statements import ClaimExclusions, ExecutionUpdate
+from tocsin.store.sql.executions import unfinished
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.maintenance import retention
+from tocsin.store.sql.stats import counters
 
 pytestmark = pytest.mark.needs("postgres")
 
@@ -382,7 +384,7 @@ def test_jobs_are_created_read_changed_and_triggered_by_key(plans: Plans) -> Non
         Within(conn, STATEMENTS, cache).add_execution(triggered(new), admit=by_overlap, now=NOW)
         Within(conn, STATEMENTS).get_execution(triggered(new).id)
         Within(conn, STATEMENTS).cancel_executions(reason=Reason.REQUESTED, now=NOW, job_id=new.id)
-        live.write_attempts(conn, triggered(new, attempts=(attempt(),)))
+        unfinished.write_attempts(conn, triggered(new, attempts=(attempt(),)))
         Within(conn, STATEMENTS).storage_usage()
 
     def look(conn: Connection) -> None:
@@ -513,8 +515,8 @@ def test_a_calendar_is_counted_within_the_indexes_of_its_job(plans: Plans) -> No
 
 
 def test_history_is_deleted_from_its_old_end(plans: Plans) -> None:
-    plans.of(history.lock_position)  # A database's first call may read all jobs.
-    plan = plans.of(lambda conn: history.delete_history(conn, before=OLD + 2, limit=10))
+    plans.of(retention.lock_position)  # A database's first call may read all jobs.
+    plan = plans.of(lambda conn: retention.delete_history(conn, before=OLD + 2, limit=10))
     uses(without_sorting(plan), "pkey", "jobs_deleted")
 
 

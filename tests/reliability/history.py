@@ -12,10 +12,10 @@ from tocsin.domain.monitors.model import Health
 from tocsin.domain.reliability.counts import Counts
 from tocsin.node import databases
 from tocsin.store.port.monitors import MonitorWithState
-from tocsin.store.sql.ids import min_id_at_time
+from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.reliability.days import merge_daily_counts
 from tocsin.store.sql.reliability.tables import reliability_days, reliability_incidents
-from tocsin.store.sql.upsert import upsert_rows
 
 JOBS = {
     "billing-sync": ("team:billing", 0.3),

@@ -21,9 +21,9 @@ from tocsin.domain.reliability.subjects import MAX_GROUPS
 from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.rewind import plan_rewind
 from tocsin.store.port import Store
+from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.reliability.days import merge_daily_counts, read_daily_counts
 from tocsin.store.sql.reliability.tables import reliability_days
-from tocsin.store.sql.upsert import upsert_rows
 
 URL = "/api/v1/reliability"
 ONCE = RetryPolicy(max_attempts=1)

@@ -29,8 +29,8 @@ from tocsin.store.port import StorageLimits, Store
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import MonitorEdit, MonitorWithState
-from tocsin.store.sql.base import StoreBase
-from tocsin.store.sql.signals import add_signals
+from tocsin.store.sql.alerts.signals import add_signals
+from tocsin.store.sql.common.base import StoreBase
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,7 +12,7 @@ import psycopg
 import pytest
 
 from tocsin.store.postgres.database import PostgresDatabase
-from tocsin.store.sql.transaction import LOCK_ORDER
+from tocsin.store.sql.common.transaction import LOCK_ORDER
 
 EXCEPTIONS = {
     "require_current_calendars",  # An edit of a calendar does not wait for its future users.

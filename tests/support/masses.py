@@ -17,7 +17,7 @@ from tocsin.domain.job import Job, JobStatus
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.node import databases
 from tocsin.store.port import NewJob
-from tocsin.store.sql.rows import EXECUTION_COLUMNS, execution_row
+from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, execution_row
 from tocsin.store.sql.tables import executions, health
 
 FEW = 25

@@ -7,10 +7,10 @@ from typing import Any, TypeVar
 
 from sqlalchemy import Connection
 
-from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.pool_tables import pool_entries
-from tocsin.store.sql.rows import PAUSE_COLUMNS
-from tocsin.store.sql.statements import Statements
+from tocsin.store.sql.common.rows import PAUSE_COLUMNS
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.pools.tables import pool_entries
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sql.tables import job_capabilities
 

@@ -16,8 +16,8 @@ from tocsin.store.port import NewJob
 from tocsin.store.port.access import ActionQuery
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT, MonitorWithState
-from tocsin.store.sql import sweep
-from tocsin.store.sql.metadata_keys import swap_metadata
+from tocsin.store.sql.alerts import sweep
+from tocsin.store.sql.common.metadata_keys import swap_metadata
 
 MONITORS = [monitor(f"watched-{number}", every(HOUR), grace=0) for number in range(3)]
 

@@ -9,9 +9,9 @@ from sqlalchemy import Connection
 from tocsin.domain.instant import DAY
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import MonitorWithState
-from tocsin.store.sql.base import StoreBase
-from tocsin.store.sql.monitoring_rows import MONITOR_STATE, monitor_row
+from tocsin.store.sql.common.base import StoreBase
 from tocsin.store.sql.monitoring_tables import monitors, watches
+from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_row
 
 Rows = Sequence[dict[str, object]]
 

@@ -54,9 +54,9 @@ def test_every_stage_has_a_code_location() -> None:
         ("Dispatcher.pump (tocsin/engine/dispatch.py:10)", stages.WAKE),
         ("HttpClient.call (tocsin/delivery/http/client.py:9)", stages.CALL),
         ("Connection.exchange (tocsin/delivery/http/connection.py:9)", stages.WRITE),
-        ("SqlClaims.claim.<locals>.<lambda> (tocsin/store/sql/claims.py:285)", stages.CLAIM),
-        ("SqlClaims.record (/a/b/site-packages/tocsin/store/sql/claims.py:1)", stages.RECORD),
-        ("SqlMaintenance.stats (tocsin/store/sql/maintenance.py:1)", stages.STORE),
+        ("SqlClaims.claim.<locals>.<lambda> (tocsin/store/sql/claims/store.py:285)", stages.CLAIM),
+        ("SqlClaims.record (/a/b/site-packages/tocsin/store/sql/claims/store.py:1)", stages.RECORD),
+        ("SqlMaintenance.stats (tocsin/store/sql/maintenance/store.py:1)", stages.STORE),
         ("Cron.next_after (tocsin/domain/schedule/model.py:3)", stages.PLAN),
         ("Heartbeat.step (tocsin/engine/maintenance/heartbeat.py:3)", stages.UPKEEP),
         ("Runner.run (asyncio/runners.py:118)", stages.REST),
@@ -64,7 +64,7 @@ def test_every_stage_has_a_code_location() -> None:
 )
 def test_a_stack_belongs_to_its_innermost_frame_that_is_named(innermost: str, stage: str) -> None:
     outer = ["main (tocsin/cli/main.py:84)", "run (tocsin/node/start.py:85)"]
-    library = ["dumps (orjson/__init__.py:1)", "execution_row (tocsin/store/sql/rows.py:7)"]
+    library = ["dumps (orjson/__init__.py:1)", "execution_row (tocsin/store/sql/common/rows.py:7)"]
     assert stages.stage_of([*outer, innermost, *reversed(library)]) == stage
 
 

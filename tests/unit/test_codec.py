@@ -30,7 +30,7 @@ from tocsin.domain.retry import RetryPolicy
 from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget
-from tocsin.store.sql.rows import load_json
+from tocsin.store.sql.common.rows import load_json
 
 
 @given(specs)

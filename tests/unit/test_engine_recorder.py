@@ -25,7 +25,7 @@ from tocsin.engine.recorder import (
     Recorder,
 )
 from tocsin.store.port import CancelCheck, Claim, RecordResult
-from tocsin.store.sql.rows import decode_execution_counts
+from tocsin.store.sql.common.rows import decode_execution_counts
 
 
 class Picky(InMemory):

@@ -8,7 +8,7 @@ from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run
-from tocsin.store.sql.monitoring_rows import MONITOR_STATE, report_from_row, report_row
+from tocsin.store.sql.monitors.rows import MONITOR_STATE, report_from_row, report_row
 
 
 def test_a_monitor_state_keeps_its_stored_format() -> None:

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 from tests.support.strategies import json_values
 
 from tocsin.domain.codec import json_text
-from tocsin.store.sql.rows import load_json
+from tocsin.store.sql.common.rows import load_json
 
 
 @given(

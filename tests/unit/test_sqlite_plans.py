@@ -34,9 +34,11 @@ from tocsin.domain.planning import plan_fires
 from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
 from tocsin.store.port.documents import Document, DocumentKind
-from tocsin.store.sql import execution_list, history, live, pool_backlog
-from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.statements import ClaimExclusions
+from tocsin.store.sql.common.statements import ClaimExclusions
+from tocsin.store.sql.executions import listing, unfinished
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.maintenance import retention
+from tocsin.store.sql.pools import backlog
 from tocsin.store.sqlite import migrate
 from tocsin.store.sqlite.batches import BatchStatement
 from tocsin.store.sqlite.engine import connect, transaction
@@ -399,7 +401,7 @@ def test_a_list_of_executions_is_read_in_its_order(
 
 
 def test_executions_of_few_tagged_jobs_are_found_among_millions(plans: Plans, monkeypatch) -> None:
-    monkeypatch.setattr(execution_list, "find_scan_end", lambda *_: triggered(OLD).id)
+    monkeypatch.setattr(listing, "find_scan_end", lambda *_: triggered(OLD).id)
     query = ExecutionQuery(tags=("few",))
     lines = plans.of(lambda conn: Within(conn, STATEMENTS).list_executions(query))
     uses(without_full_reads([line for line in lines if line != "SCAN own"]), "executions_job")
@@ -476,7 +478,7 @@ def test_a_calendar_is_counted_without_reading_successes(plans: Plans) -> None:
 
 
 def test_history_is_deleted_from_its_old_end(plans: Plans) -> None:
-    lines = plans.of(lambda conn: history.delete_history(conn, before=NOW, limit=10))
+    lines = plans.of(lambda conn: retention.delete_history(conn, before=NOW, limit=10))
     uses(without_sorting(lines), "sqlite_autoindex_executions_1", "jobs_deleted")
 
 
@@ -522,7 +524,9 @@ def test_statistics_read_little(plans: Plans) -> None:
 
 
 def test_an_attempt_of_a_cancelled_execution_is_kept_by_key(plans: Plans) -> None:
-    lines = plans.of(lambda conn: live.write_attempts(conn, triggered(OLD, attempts=(attempt(),))))
+    lines = plans.of(
+        lambda conn: unfinished.write_attempts(conn, triggered(OLD, attempts=(attempt(),)))
+    )
     uses(without_sorting(lines), "sqlite_autoindex_executions_1")
 
 
@@ -553,7 +557,7 @@ def test_a_pool_is_served_without_reading_its_backlog(plans: Plans) -> None:
                 if one.job.spec.pool
             ]
             store.cancel_executions(reason=Reason.REQUESTED, now=NOW, execution_id=one.id)
-        assert pool_backlog.find_expired(conn, ("default", "db"), NOW)
+        assert backlog.find_expired(conn, ("default", "db"), NOW)
         assert store.purge_pool("default", "db", since=NOW, now=NOW)
 
     plans.prepare(lambda conn: Within(conn, STATEMENTS).put_document(pool, if_version=None))

@@ -6,7 +6,7 @@ holds one of those releases' revisions next to Tocsin's tables, and ``tocsin_ver
 
 from sqlalchemy import Connection, inspect
 
-from tocsin.store.sql.node_formats import has_node_before
+from tocsin.store.sql.nodes.formats import has_node_before
 
 TABLE = "alembic_version"
 MARK = "of_tocsin"

@@ -14,8 +14,8 @@ import orjson
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.sql.compiler import SQLCompiler
 
-from tocsin.store.sql.id_lists import InIdList
-from tocsin.store.sql.json_fields import JsonField
+from tocsin.store.sql.common.id_lists import InIdList
+from tocsin.store.sql.common.json_fields import JsonField
 
 JSON_LINES: Final = "string_to_array(%s::text, chr(10), 'null')"
 """SQL for an array of JSON texts, avoiding a literal's slow-to-parse escaped quotes."""

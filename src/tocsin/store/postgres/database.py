@@ -27,7 +27,7 @@ from tocsin.store import migrations
 from tocsin.store.postgres.encoding import escape_missing_characters
 from tocsin.store.postgres.errors import is_conflict, is_read_only, translate_error
 from tocsin.store.postgres.statements import database_time, raw_connection
-from tocsin.store.sql.base import WriteKind
+from tocsin.store.sql.common.base import WriteKind
 
 T = TypeVar("T")
 

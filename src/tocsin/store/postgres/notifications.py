@@ -15,7 +15,7 @@ import structlog
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.store.postgres.database import build_conninfo, redact_dsn
 from tocsin.store.postgres.errors import translate_error
-from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.common.errors import translated_errors
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

@@ -15,14 +15,14 @@ from sqlalchemy.dialects import postgresql
 
 from tocsin.domain.execution import State, TriggerKind
 from tocsin.store.postgres.arrays import JSON_LINES
-from tocsin.store.sql.rows import (
+from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,
     CLAIMED_VALUES,
     EXECUTION_COLUMNS,
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
-from tocsin.store.sql.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
+from tocsin.store.sql.common.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
 from tocsin.store.sql.tables import (
     LIVE,
     PAST_PARENTS,

@@ -18,8 +18,8 @@ from tocsin.store.postgres.database import begin_write_sql, make_engine, redact_
 from tocsin.store.postgres.errors import translate_error, unwrap_driver_error
 from tocsin.store.postgres.snapshots import check_oldest_snapshot
 from tocsin.store.postgres.statements import raw_connection
-from tocsin.store.sql.errors import translated_errors
-from tocsin.store.sql.metadata_keys import write_and_undo
+from tocsin.store.sql.common.errors import translated_errors
+from tocsin.store.sql.common.metadata_keys import write_and_undo
 
 MIGRATION_LOCK = 8_389_209_319_006_466_419
 """The advisory lock that serializes migrations."""

@@ -59,9 +59,15 @@ from tocsin.store.postgres.queries import (
     lock_queued_jobs_sql,
 )
 from tocsin.store.postgres.reports import PostgresReportStatements
-from tocsin.store.sql.ids import duplicate_ids, is_id, min_id_at_time
-from tocsin.store.sql.rows import JOB_COLUMNS, Row, execution_row, first_claim_row, is_first_claim
-from tocsin.store.sql.statements import (
+from tocsin.store.sql.common.ids import duplicate_ids, is_id, min_id_at_time
+from tocsin.store.sql.common.rows import (
+    JOB_COLUMNS,
+    Row,
+    execution_row,
+    first_claim_row,
+    is_first_claim,
+)
+from tocsin.store.sql.common.statements import (
     ClaimExclusions,
     DueTimer,
     ExecutionUpdate,

@@ -33,7 +33,7 @@ from tocsin.store.replicated.roster import CLUSTER, ClusterIdentity, Leader, enc
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import ReplicaOptions, ReplicaStatus
 from tocsin.store.replicated.writer import GroupWriter
-from tocsin.store.sql.base import WriteKind
+from tocsin.store.sql.common.base import WriteKind
 from tocsin.store.sqlite.runner import BlockingRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")

@@ -26,8 +26,7 @@ from tocsin.store.port.deferred import HandOverResult, RunRequest
 from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.log import RETRY_DELAY
 from tocsin.store.replicated.replica import Replica
-from tocsin.store.sql.deferred_rows import decode_attempt, encode_attempt
-from tocsin.store.sql.rows import (
+from tocsin.store.sql.common.rows import (
     EXECUTION_WIDTH,
     execution_from_row,
     execution_row,
@@ -35,6 +34,7 @@ from tocsin.store.sql.rows import (
     node_row,
     timer_row,
 )
+from tocsin.store.sql.deferred.rows import decode_attempt, encode_attempt
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.statements import SqliteStatements
 

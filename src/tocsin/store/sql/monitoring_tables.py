@@ -14,7 +14,7 @@ from sqlalchemy import (
     Text,
 )
 
-from tocsin.store.sql.columns import Id, Name, metadata, partial_index
+from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 
 # --- monitors -----------------------------------------------------------------------------------
 

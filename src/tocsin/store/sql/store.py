@@ -8,31 +8,31 @@ from typing_extensions import override
 
 from tocsin.store.port import Store
 from tocsin.store.port.dependencies import DependencyChanges
-from tocsin.store.sql.access import SqlAccess
-from tocsin.store.sql.alerts import SqlAlerts
-from tocsin.store.sql.backfills import SqlBackfills
-from tocsin.store.sql.base import Database, WriteKind
-from tocsin.store.sql.claims import SqlClaims
-from tocsin.store.sql.components import SqlComponents
-from tocsin.store.sql.deferred import SqlDeferred
-from tocsin.store.sql.dependencies import SqlDependencies
-from tocsin.store.sql.documents import SqlDocuments
-from tocsin.store.sql.executions import SqlExecutions
-from tocsin.store.sql.hooks import SqlHooks
-from tocsin.store.sql.job_cache import JobCache
-from tocsin.store.sql.jobs import SqlJobs
-from tocsin.store.sql.maintenance import SqlMaintenance
-from tocsin.store.sql.monitors import SqlMonitors
-from tocsin.store.sql.nodes import SqlNodes
-from tocsin.store.sql.outbox import SqlOutbox
-from tocsin.store.sql.outcomes import finish_transaction
-from tocsin.store.sql.pools import SqlPools
+from tocsin.store.sql.access.store import SqlAccess
+from tocsin.store.sql.alerts.outbox import SqlOutbox
+from tocsin.store.sql.alerts.store import SqlAlerts
+from tocsin.store.sql.backfills.store import SqlBackfills
+from tocsin.store.sql.claims.store import SqlClaims
+from tocsin.store.sql.common.base import Database, WriteKind
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.components.store import SqlComponents
+from tocsin.store.sql.deferred.store import SqlDeferred
+from tocsin.store.sql.dependencies.store import SqlDependencies
+from tocsin.store.sql.executions.finished_runs import finish_transaction
+from tocsin.store.sql.executions.store import SqlExecutions
+from tocsin.store.sql.hooks.store import SqlHooks
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.store import SqlJobs
+from tocsin.store.sql.maintenance.store import SqlMaintenance
+from tocsin.store.sql.monitors.store import SqlMonitors
+from tocsin.store.sql.nodes.store import SqlNodes
+from tocsin.store.sql.pools.store import SqlPools
 from tocsin.store.sql.reliability.store import SqlReliability
-from tocsin.store.sql.runners import SqlRunners
-from tocsin.store.sql.search import SqlSearch
-from tocsin.store.sql.secrets import SqlSecrets
-from tocsin.store.sql.statements import Statements
-from tocsin.store.sql.transaction import Transaction
+from tocsin.store.sql.resources.documents import SqlDocuments
+from tocsin.store.sql.runners.store import SqlRunners
+from tocsin.store.sql.search.store import SqlSearch
+from tocsin.store.sql.secrets.store import SqlSecrets
 
 T = TypeVar("T")
 

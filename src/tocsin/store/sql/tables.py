@@ -22,7 +22,7 @@ from sqlalchemy import (
     text,
 )
 
-from tocsin.store.sql.columns import Id, Name, metadata, partial_index
+from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 
 # --- jobs ---------------------------------------------------------------------------------------
 

@@ -2,7 +2,7 @@
 
 from sqlalchemy import BigInteger, Column, Index, Table
 
-from tocsin.store.sql.columns import Id, Name, metadata
+from tocsin.store.sql.common.columns import Id, Name, metadata
 
 # A row is added when the job's first run with a window is claimed. It outlives the history.
 job_windows = Table(

@@ -20,9 +20,9 @@ from sqlalchemy.exc import DataError
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.sql.compiler import SQLCompiler
 
-from tocsin.store.sql.bulk_query import AnySelect, fetch_rows
-from tocsin.store.sql.id_lists import InIdList
-from tocsin.store.sql.json_fields import JsonField
+from tocsin.store.sql.common.bulk_query import AnySelect, fetch_rows
+from tocsin.store.sql.common.id_lists import InIdList
+from tocsin.store.sql.common.json_fields import JsonField
 
 SIZES: Final = (200, 100, 60, 40, 20)
 """Rows per statement; any remainder takes one more. Each prepared size costs memory."""

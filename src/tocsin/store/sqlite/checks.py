@@ -10,8 +10,8 @@ from sqlalchemy import Connection
 from tocsin.domain.findings import Finding
 from tocsin.store import migrations
 from tocsin.store.migrations.foreign_tables import OWN_NAMES, find_replaced_tables, find_taken_names
-from tocsin.store.sql.errors import translated_errors
-from tocsin.store.sql.metadata_keys import write_and_undo
+from tocsin.store.sql.common.errors import translated_errors
+from tocsin.store.sql.common.metadata_keys import write_and_undo
 from tocsin.store.sqlite.engine import connect, transaction
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.statements import raw_connection

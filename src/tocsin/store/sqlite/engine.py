@@ -15,7 +15,7 @@ from sqlalchemy.dialects.sqlite.base import SQLiteCompiler
 from sqlalchemy.pool import NullPool
 
 from tocsin.domain.errors import StoreError, StoreLocked, StoreUnavailable
-from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sqlite.checkpoints import CheckpointLock, autocheckpoint_pages
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.statements import raw_connection

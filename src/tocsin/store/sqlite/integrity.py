@@ -5,7 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sqlite.engine import connect
 from tocsin.store.sqlite.errors import translate_error
 from tocsin.store.sqlite.statements import raw_connection

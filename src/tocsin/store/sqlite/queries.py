@@ -6,7 +6,7 @@ so each statement has constant text and is prepared once.
 """
 
 from tocsin.domain.execution import State, TriggerKind
-from tocsin.store.sql.rows import (
+from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,
     CLAIMED_VALUES,
     EXECUTION_COLUMNS,

@@ -13,7 +13,7 @@ from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.findings import FindingReporter
 from tocsin.store import migrations
 from tocsin.store.sql.all_tables import metadata
-from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sqlite.checks import run_checks
 from tocsin.store.sqlite.engine import BUSY_TIMEOUT, MEMORY, connect, transaction
 from tocsin.store.sqlite.errors import translate_error

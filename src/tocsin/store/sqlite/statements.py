@@ -16,8 +16,8 @@ from sqlalchemy import Connection
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.planning import LiveCounts, Timer
-from tocsin.store.sql.ids import duplicate_ids, min_id_at_time
-from tocsin.store.sql.rows import (
+from tocsin.store.sql.common.ids import duplicate_ids, min_id_at_time
+from tocsin.store.sql.common.rows import (
     EXECUTION_COLUMNS,
     READ_JOB_COLUMNS,
     Row,
@@ -25,7 +25,7 @@ from tocsin.store.sql.rows import (
     first_claim_row,
     is_first_claim,
 )
-from tocsin.store.sql.statements import (
+from tocsin.store.sql.common.statements import (
     ClaimExclusions,
     DueTimer,
     ExecutionUpdate,

@@ -10,7 +10,7 @@ from sqlalchemy import Connection
 
 from tocsin.domain.instant import Millis
 from tocsin.store import migrations
-from tocsin.store.sql.base import WriteKind
+from tocsin.store.sql.common.base import WriteKind
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.engine import MEMORY, ConnectionPool
 from tocsin.store.sqlite.runner import BlockingRunner, ThreadRunner

@@ -20,7 +20,7 @@ from tocsin.domain.errors import (
     StoreFull,
 )
 from tocsin.store import migrations
-from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sql.tables import nodes
 from tocsin.store.sqlite.checkpoints import CheckpointLock
 from tocsin.store.sqlite.engine import connect

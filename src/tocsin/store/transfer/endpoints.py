@@ -19,7 +19,7 @@ from tocsin.store.postgres import statements as postgres
 from tocsin.store.postgres.queries import ADVISORY_LOCK
 from tocsin.store.postgres.schema import MIGRATION_LOCK
 from tocsin.store.replicated.replica_file import open_reader
-from tocsin.store.sql.errors import translated_errors
+from tocsin.store.sql.common.errors import translated_errors
 from tocsin.store.sqlite import checks as sqlite_checks
 from tocsin.store.sqlite import engine
 from tocsin.store.sqlite import errors as sqlite_errors

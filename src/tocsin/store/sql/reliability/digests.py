@@ -11,13 +11,13 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.outbox import QueuedSummary
-from tocsin.store.sql.monitoring_rows import StructCodec
-from tocsin.store.sql.outbox_rows import load_channels, schedule_channel_check
-from tocsin.store.sql.policies import load_documents
+from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_check
+from tocsin.store.sql.alerts.policies import load_documents
+from tocsin.store.sql.alerts.signals import lock_incidents
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.reliability.tables import reliability_digests as digests
-from tocsin.store.sql.signals import lock_incidents
-from tocsin.store.sql.transaction import Transaction
-from tocsin.store.sql.upsert import upsert_rows
 
 _SUMMARY = StructCodec(ReportSummary)
 _PENDING = digests.c.due_at.is_not(None)

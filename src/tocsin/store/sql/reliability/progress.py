@@ -6,7 +6,7 @@ from sqlalchemy import Connection
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
-from tocsin.store.sql.metadata_keys import get_metadata, lock_metadata, set_metadata
+from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, set_metadata
 
 _KEY = "reliability"
 

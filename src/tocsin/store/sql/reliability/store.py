@@ -17,10 +17,13 @@ from tocsin.domain.reliability.table import CountTable
 from tocsin.store.port.documents import Document
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.port.reliability import ROLL_UP_RESULTS, ReliabilityStore
-from tocsin.store.sql.base import StoreBase, read_transaction, write_transaction
-from tocsin.store.sql.claimed_rows import try_decode_execution
-from tocsin.store.sql.ids import min_id_at_time
-from tocsin.store.sql.metadata_keys import get_metadata
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.metadata_keys import get_metadata
+from tocsin.store.sql.common.rows import node_from_row
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.monitoring_tables import monitors
 from tocsin.store.sql.reliability.days import (
     DayRow,
@@ -44,10 +47,7 @@ from tocsin.store.sql.reliability.tables import (
     reliability_labels,
 )
 from tocsin.store.sql.reliability.uptime import count_monitor_uptime
-from tocsin.store.sql.rows import node_from_row
 from tocsin.store.sql.tables import executions, nodes
-from tocsin.store.sql.transaction import Transaction
-from tocsin.store.sql.upsert import upsert_rows
 
 UPTIME_INTERVAL: Millis = 30 * MINUTE
 UPTIME_LAG: Millis = 10 * MINUTE

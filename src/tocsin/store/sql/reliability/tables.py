@@ -2,7 +2,7 @@
 
 from sqlalchemy import BigInteger, Column, Index, Integer, SmallInteger, Table, Text
 
-from tocsin.store.sql.columns import Id, Name, metadata
+from tocsin.store.sql.common.columns import Id, Name, metadata
 
 # One row per transaction that ended executions, until it is rolled up.
 reliability_journal = Table(

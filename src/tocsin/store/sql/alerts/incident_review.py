@@ -1,0 +1,85 @@
+"""Re-evaluation of open incidents against the current alert rules, silences and definitions."""
+
+from collections import defaultdict
+
+from msgspec.structs import replace
+from sqlalchemy import Connection, bindparam, select, text, update
+
+from tocsin.domain.alerts.grouping import MAX_SUBJECTS
+from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.lifecycle import review_incident
+from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.alerts.state import IncidentMembership, IncidentState
+from tocsin.domain.alerts.subjects import refresh_entry
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships
+from tocsin.store.sql.alerts.inputs import load_subjects
+from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.monitoring_tables import (
+    CHECK_SCHEDULED,
+    STILL_DOWN,
+    incident_subjects,
+    incidents,
+)
+from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
+
+BATCH = 200
+"""Incidents per transaction."""
+
+_DUE = (
+    select(incidents.c.id, incidents.c.data)
+    .where(text(CHECK_SCHEDULED), incidents.c.look_at <= bindparam("now"))
+    .order_by(incidents.c.look_at)
+    .limit(BATCH)
+)
+_DOWN = select(incident_subjects.c.incident_id, incident_subjects.c.data).where(
+    incident_subjects.c.incident_id.in_(bindparam("ids", expanding=True)), text(STILL_DOWN)
+)
+
+
+def review_due_incidents(tx: Transaction, now: Millis) -> bool:
+    """Re-evaluate a batch of incidents that are due for a check; return whether more may remain."""
+    conn = tx.conn
+    states, more = _load_due_incidents(conn, now)
+    if not states:
+        return more
+    down: dict[str, list[Subject]] = defaultdict(list)
+    for incident_id, data in conn.execute(_DOWN, {"ids": [state.id for state in states]}):
+        down[incident_id] += SUBJECT.load_readable([data])
+    infos = load_subjects(
+        conn, tx.statements, tx.cache, [one for part in down.values() for one in part]
+    )
+    policies = load_policies(conn)
+    reviewed, edited = [], []
+    for state in states:
+        policy = policies.get(state.namespace, AlertPolicy())
+        alerts, resumed = [], False
+        for stored in down[state.id]:
+            info = infos.get(stored.id)
+            subject = refresh_entry(stored, info, state.namespace)
+            if subject != stored:
+                edited.append(IncidentMembership(incident_id=state.id, subject=subject))
+                resumed |= stored.paused_by_rule and not subject.paused_by_rule
+            alerts.append(policy.evaluate(subject, None if info is None else info.channels, now))
+        after = review_incident(state, alerts, now) if state.open else state
+        reviewed.append(replace(after, revision=after.revision + resumed))
+    save_memberships(conn, edited)
+    save_incidents(tx, reviewed, policies, now, reviewed=True)
+    return more
+
+
+def _load_due_incidents(conn: Connection, now: Millis) -> tuple[list[IncidentState], bool]:
+    rows = conn.execute(_DUE, {"now": now}).all()
+    states: list[IncidentState] = []
+    subjects = 0
+    for row in rows:
+        if (state := INCIDENT.try_load(row.data)) is None:
+            same = incidents.c.id == row.id
+            conn.execute(update(incidents).where(same).values(look_at=now + MINUTE))
+            continue
+        subjects += state.down
+        if states and subjects > MAX_SUBJECTS:
+            return states, True
+        states.append(state)
+    return states, len(rows) == BATCH

@@ -1,0 +1,196 @@
+"""Reading and writing incidents; each write also updates the incident's queued notifications."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any
+
+from msgspec.structs import replace
+from sqlalchemy import ColumnElement, Connection, Select, bindparam, func, or_, select, text, update
+
+from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.alerts.reconcile import OutboxEntry, reconcile_outbox
+from tocsin.domain.alerts.state import IncidentMembership, IncidentState
+from tocsin.domain.instant import Millis
+from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, IncidentView
+from tocsin.store.sql.alerts.outbox_rows import (
+    entry_from_row,
+    entry_row,
+    load_channels,
+    lock_outbox_rows,
+    schedule_channel_check,
+)
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects, incidents, notices
+from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
+
+_BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
+    incidents.c.id.in_(bindparam("ids", expanding=True))
+)
+_SUBJECTS = select(incident_subjects.c.incident_id, incident_subjects.c.data).where(
+    incident_subjects.c.incident_id.in_(bindparam("ids", expanding=True))
+)
+_FIRST_SUBJECTS = _SUBJECTS.order_by(
+    incident_subjects.c.recovered_at.is_not(None),
+    incident_subjects.c.subject_id.not_in(bindparam("newest", expanding=True)),
+    incident_subjects.c.subject_id,
+).limit(MAX_LISTED_SUBJECTS)
+_newer = incident_subjects.alias("newer")
+_RELAPSED = select(incident_subjects.c.incident_id, incident_subjects.c.subject_id).where(
+    incident_subjects.c.incident_id.in_(bindparam("ids", expanding=True)),
+    incident_subjects.c.recovered_at.is_not(None),
+    # A subquery instead of a join, so that PostgreSQL starts from these incidents.
+    select(func.count())
+    .where(_newer.c.subject_id == incident_subjects.c.subject_id, text(STILL_DOWN))
+    .scalar_subquery()
+    > 0,
+)
+_RELEASE_SUBJECTS = (
+    update(incident_subjects)
+    .where(incident_subjects.c.incident_id == bindparam("of"), text(STILL_DOWN))
+    .values(recovered_at=bindparam("at"))
+)
+
+
+def query_incidents(conn: Connection, query: Select[Any]) -> list[IncidentState]:
+    """Run a query that selects ``incidents.data`` and decode the rows, skipping corrupt ones."""
+    return INCIDENT.load_readable(conn.scalars(query))
+
+
+def load_incidents(conn: Connection, ids: Collection[str]) -> list[IncidentState]:
+    """Load incidents by id, skipping corrupt rows."""
+    rows = (data for part in sorted_chunks(ids) for data in conn.scalars(_BY_ID, {"ids": part}))
+    return INCIDENT.load_readable(rows)
+
+
+def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> list[IncidentView]:
+    """Load a capped list of each incident's jobs and monitors, unrecovered ones first."""
+    small = [state.id for state in states if state.subjects <= MAX_LISTED_SUBJECTS]
+    queries = [(_SUBJECTS, {"ids": part}) for part in sorted_chunks(small)]
+    # The incident's own id keeps the list from being empty, which PostgreSQL could not type.
+    queries += [
+        (_FIRST_SUBJECTS, {"ids": [state.id], "newest": [*state.newest, state.id]})
+        for state in states
+        if state.subjects > MAX_LISTED_SUBJECTS
+    ]
+    rows = defaultdict(list)
+    for query, params in queries:
+        for incident_id, data in conn.execute(query, params):
+            rows[incident_id].append(data)
+    views = []
+    for state in states:
+        subjects = SUBJECT.load_readable(rows[state.id])
+        subjects.sort(key=lambda one: (one.recovered_at is not None, one.since, one.id))
+        views.append(IncidentView(state=state, subjects=subjects))
+    return views
+
+
+def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> list[IncidentView]:
+    """Remove the jobs and monitors that have left each incident and are down in another one.
+
+    A message about the earlier incident would otherwise report them as recovered.
+    """
+    ids = [
+        one.state.id for one in views if not one.state.open or one.state.down < one.state.subjects
+    ]
+    relapsed = defaultdict(set)
+    for part in sorted_chunks(ids):
+        for incident_id, subject_id in conn.execute(_RELAPSED, {"ids": part}):
+            relapsed[incident_id].add(subject_id)
+    result = []
+    for view in views:
+        state, omitted = view.state, relapsed[view.state.id]
+        remaining = state.subjects - len(omitted)
+        state = replace(state, subjects=remaining, down=min(state.down, remaining))
+        subjects = [one for one in view.subjects if one.id not in omitted]
+        result.append(IncidentView(state=state, subjects=subjects))
+    return result
+
+
+def save_incidents(
+    tx: Transaction,
+    states: Collection[IncidentState],
+    policies: Mapping[str, AlertPolicy],
+    now: Millis,
+    *,
+    updated: Iterable[OutboxEntry] = (),
+    reviewed: bool = False,
+) -> None:
+    """Store incidents, and queue a message for each channel that is not up to date.
+
+    The outbox entries in ``updated`` replace the stored entries. The caller must hold the incident
+    lock.
+    """
+    conn = tx.conn
+    ids = [state.id for state in states]
+    stored = {
+        row.id: row for part in sorted_chunks(ids) for row in conn.execute(_BY_ID, {"ids": part})
+    }
+    rows = lock_outbox_rows(conn, ids)
+    overrides = {(entry.incident_id, entry.channel): entry for entry in updated}
+    channels = {name: load_channels(conn, name) for name in {one.namespace for one in states}}
+    incident_rows, entry_rows = [], []
+    due: dict[tuple[str, str], Millis] = {}
+    for state in states:
+        old, namespace = stored.get(state.id), state.namespace
+        before = (INCIDENT.try_load(old.data) if old else None) or state
+        entries = {
+            name: overrides.get((state.id, name)) or entry_from_row(row, before)
+            for name, row in rows[state.id].items()
+        }
+        errors = {name: one.error for name, one in channels[namespace].items() if one.error}
+        policy = policies.get(namespace, AlertPolicy())
+        after, scheduled, review_at = reconcile_outbox(state, entries, policy, errors, now)
+        if not reviewed and old and old.look_at is not None and old.look_at <= now:
+            review_at = old.look_at  # A review that is due must still happen.
+        incident_rows.append(_incident_row(after, review_at))
+        for entry in scheduled:
+            row, previous = entry_row(entry, namespace), rows[state.id].get(entry.channel)
+            if previous is None or previous.data != row["data"]:
+                entry_rows.append(row)
+            left_digest = previous is not None and previous.digest != entry.digest
+            if entry.pending or left_digest:
+                key, time = (namespace, entry.channel), now if left_digest else entry.due_at
+                due[key] = min(time, due.get(key, time))
+    upsert_rows(conn, incidents, incident_rows)
+    upsert_rows(conn, notices, entry_rows)
+    for (namespace, name), time in due.items():
+        schedule_channel_check(conn, namespace, name, channels[namespace].get(name), time)
+        tx.alerts.wake |= time <= now
+    # A closed incident waits for no recovery.
+    if closed := [one for one in states if not one.open and one.down > 0]:
+        conn.execute(_RELEASE_SUBJECTS, [{"of": one.id, "at": one.closed_at} for one in closed])
+
+
+def save_memberships(conn: Connection, memberships: Iterable[IncidentMembership]) -> None:
+    """Store which jobs and monitors belong to which incidents."""
+    rows = [
+        {
+            "incident_id": one.incident_id,
+            "subject_id": one.subject.id,
+            "recovered_at": one.subject.recovered_at,
+            "data": SUBJECT.dump(one.subject),
+        }
+        for one in memberships
+    ]
+    upsert_rows(conn, incident_subjects, rows)
+
+
+def request_review(tx: Transaction, *conditions: ColumnElement[bool]) -> None:
+    """Mark the matching incidents for immediate re-evaluation; requires the incident lock."""
+    not_yet = or_(incidents.c.look_at.is_(None), incidents.c.look_at > 0)
+    if tx.conn.execute(update(incidents).where(*conditions, not_yet).values(look_at=0)).rowcount:
+        tx.alerts.wake = True
+
+
+def _incident_row(state: IncidentState, review_at: Millis | None) -> dict[str, object]:
+    return {
+        "id": state.id,
+        "namespace": state.namespace,
+        "number": state.number,
+        "cause": state.cause,
+        "closed_at": state.closed_at,
+        "look_at": review_at,
+        "data": INCIDENT.dump(state),
+    }

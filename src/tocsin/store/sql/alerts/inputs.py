@@ -1,0 +1,195 @@
+"""Loading of the jobs, monitors, incidents and policies needed to evaluate alerts."""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+import structlog
+from sqlalchemy import Connection, bindparam, func, or_, select, text
+
+from tocsin.domain.alerts.blocked_runs import upstream_key
+from tocsin.domain.alerts.grouping import GroupingInput
+from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.alerts.state import REOPEN_WITHIN, IncidentMembership, IncidentState
+from tocsin.domain.alerts.subjects import SubjectInfo, job_info, monitor_info
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis, format_instant
+from tocsin.store.sql.alerts.incidents import query_incidents
+from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.rows import load_json
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.monitoring_tables import (
+    OPEN,
+    STILL_DOWN,
+    component_problems,
+    incident_subjects,
+    incidents,
+    monitors,
+)
+from tocsin.store.sql.monitors.rows import INCIDENT, PROBLEM, SUBJECT, monitor_from_row
+from tocsin.store.sql.tables import NOT_DELETED, audit, job_tags, jobs
+
+log = structlog.stdlib.get_logger("tocsin.store")
+
+MAX_AUDIT_LOOKUPS = 50
+"""If more subjects change at once, messages do not say who last edited them."""
+
+RECENT: Millis = 7 * DAY
+"""Older edits are not mentioned."""
+
+JOIN_CANDIDATES = 100
+"""How many of the newest open incidents with the same cause a subject may join."""
+
+_INCIDENTS = select(incident_subjects.c.incident_id).where(in_ids(incident_subjects.c.subject_id))
+_RECENT_INCIDENTS = _INCIDENTS.where(text(STILL_DOWN)).union(
+    _INCIDENTS.where(incident_subjects.c.recovered_at >= bindparam("since"))
+)
+
+
+def load_grouping_input(
+    conn: Connection, statements: Statements, cache: JobCache, signals: Sequence[Signal]
+) -> GroupingInput:
+    """Load the jobs, monitors, incidents and policies that the given health changes affect."""
+    now = max(signal.at for signal in signals)
+    infos = load_subjects(conn, statements, cache, signals)
+    if len(infos) <= MAX_AUDIT_LOOKUPS:
+        infos = {key: _with_last_edit(conn, one, now) for key, one in infos.items()}
+    ids = {signal.id for signal in signals} | {one.parent for one in infos.values() if one.parent}
+    blockers = {parent_id for one in signals for parent_id in one.blocked_by}
+    within = max((one.reopen_within for one in infos.values()), default=REOPEN_WITHIN)
+    causes = {infos[one.id].grouping_key(one) for one in signals if one.id in infos}
+    causes |= {one.parent_grouping_key for one in infos.values()}
+    causes.update(map(upstream_key, blockers.union(one.id for one in signals if one.trouble)))
+    if any(one.late is not None for one in signals):
+        causes.add(Trouble.LATE.value)  # An overrun by one rule may only be late by its own.
+    joinable: dict[str, IncidentState] = {}
+    for part in sorted_chunks(filter(None, causes)):
+        query = select(incidents.c.data).where(text(OPEN), incidents.c.cause.in_(part))
+        newest = query.order_by(incidents.c.id.desc()).limit(JOIN_CANDIDATES + len(part))
+        joinable.update((state.id, state) for state in query_incidents(conn, newest))
+    states, memberships = _load_memberships(conn, ids | blockers, now - within, joinable)
+    return GroupingInput(
+        subjects=infos,
+        memberships=memberships,
+        incidents=list((states | joinable).values()),
+        policies=load_policies(conn),
+    )
+
+
+def load_subjects(
+    conn: Connection, statements: Statements, cache: JobCache, refs: Sequence[Signal | Subject]
+) -> dict[str, SubjectInfo]:
+    """Load the alert settings of the given jobs and monitors by id, omitting deleted ones."""
+    ids = {kind: [one.id for one in refs if one.kind is kind] for kind in SubjectKind}
+    return (
+        _load_job_subjects(conn, statements, cache, ids[SubjectKind.JOB])
+        | _load_monitor_subjects(conn, ids[SubjectKind.MONITOR])
+        | _load_component_subjects(conn, ids[SubjectKind.COMPONENT])
+    )
+
+
+def _with_last_edit(conn: Connection, info: SubjectInfo, now: Millis) -> SubjectInfo:
+    """Return ``info`` with the time, author and fields of a recent job or monitor edit, if any."""
+    at = info.edited_at
+    if at is None or now - at > RECENT:
+        return info
+    # Ids begin with a timestamp, so this reads only entries near the edit.
+    around = (audit.c.id >= min_id_at_time(at - SECOND), audit.c.id < min_id_at_time(at + MINUTE))
+    edits = select(audit.c.actor_name, audit.c.after).where(
+        *around, audit.c.subject_id == info.id, audit.c.before.is_not(None)
+    )
+    entry = conn.execute(edits.order_by(func.abs(audit.c.at - at)).limit(1)).first()
+    description = format_instant(at // SECOND * SECOND)
+    if entry is not None:
+        fields = ", ".join(load_json(entry.after or "{}"))
+        description += f" by {entry.actor_name}" + (f" ({fields})" if fields else "")
+    return replace(info, changed=description)
+
+
+def _load_job_subjects(
+    conn: Connection, statements: Statements, cache: JobCache, ids: Sequence[str]
+) -> dict[str, SubjectInfo]:
+    found = {}
+    for part in sorted_chunks(ids):
+        definitions = cache.decode_rows(statements.load_jobs(conn, part))
+        found.update({key: info for key, job in definitions.items() if (info := job_info(job))})
+        if unreadable := set(part) - definitions.keys():
+            # A job that this node cannot decode must still raise its alert.
+            names = select(jobs.c.id, jobs.c.namespace, jobs.c.name).where(text(NOT_DELETED))
+            for row in conn.execute(names.where(jobs.c.id.in_(unreadable))):
+                tags = conn.scalars(select(job_tags.c.tag).where(job_tags.c.job_id == row.id))
+                found[row.id] = SubjectInfo(kind=SubjectKind.JOB, tags=tuple(tags), **row._asdict())
+    return found
+
+
+def _load_monitor_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, SubjectInfo]:
+    found = []
+    for part in sorted_chunks(ids):
+        for row in conn.execute(select(monitors).where(monitors.c.id.in_(part))):
+            try:
+                found.append(monitor_from_row(row))
+            except StoreCorrupt as error:
+                log.error("monitor.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
+    parents: dict[tuple[str, str], str] = {}
+    named = {(one.namespace, one.spec.parent) for one in found if one.spec.parent is not None}
+    if named:
+        rows = conn.execute(
+            select(monitors.c.namespace, monitors.c.name, monitors.c.id).where(
+                monitors.c.name.in_({name for _, name in named})
+            )
+        )
+        parents = {(row.namespace, row.name): row.id for row in rows}
+    return {
+        one.id: monitor_info(one, parents.get((one.namespace, one.spec.parent or "")))
+        for one in found
+    }
+
+
+def _load_component_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, SubjectInfo]:
+    query = select(component_problems.c.data)
+    rows = (
+        data
+        for part in sorted_chunks(ids)
+        for data in conn.scalars(query.where(component_problems.c.id.in_(part)))
+    )
+    return {one.problem.id: one.subject_info() for one in PROBLEM.load_readable(rows)}
+
+
+def _find_recent_incidents(conn: Connection, ids: Collection[str], since: Millis) -> Iterator[str]:
+    """Yield the ids of the incidents in which these subjects have been down since an instant."""
+    for part in sorted_chunks(ids):
+        yield from conn.scalars(_RECENT_INCIDENTS, {"ids": part, "since": since})
+
+
+def _load_memberships(
+    conn: Connection, ids: Collection[str], since: Millis, joinable: Collection[str]
+) -> tuple[dict[str, IncidentState], list[IncidentMembership]]:
+    """Load the incidents of these jobs and monitors, except those closed before ``since``.
+
+    Reads no further back than the oldest incident that one of them is in, or may join or reopen.
+    """
+    oldest = min([*joinable, *_find_recent_incidents(conn, ids, since)], default=None)
+    if oldest is None:
+        return {}, []
+    states: dict[str, IncidentState] = {}
+    memberships = []
+    recent = or_(incidents.c.closed_at.is_(None), incidents.c.closed_at >= since)
+    member = incident_subjects.c
+    # A subquery instead of a join, for which PostgreSQL may read all incidents.
+    data = select(incidents.c.data).where(incidents.c.id == member.incident_id, recent)
+    found = select(
+        member.incident_id.label("id"),
+        data.scalar_subquery().label("data"),
+        member.data.label("subject"),
+    ).where(member.incident_id >= oldest, data.scalar_subquery().is_not(None))
+    for part in sorted_chunks(ids):
+        for row in conn.execute(found.where(incident_subjects.c.subject_id.in_(part))):
+            state = states.get(row.id) or INCIDENT.try_load(row.data)
+            subject = SUBJECT.try_load(row.subject)
+            if state is not None and subject is not None:
+                states[state.id] = state
+                memberships.append(IncidentMembership(incident_id=state.id, subject=subject))
+    return states, memberships

@@ -1,0 +1,188 @@
+"""Loading of the facts that decide whether something about a job is overdue."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from sqlalchemy import Connection, Row, bindparam, func, select, text
+
+from tocsin.domain.alerts.job_deadlines import Allowance, next_fire_time
+from tocsin.domain.alerts.job_problems import SKIP_WINDOW, JobActivity
+from tocsin.domain.alerts.policy import DEFAULT_RULE, AlertPolicy, Rule
+from tocsin.domain.alerts.subjects import as_subject
+from tocsin.domain.deferred import Phase
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
+from tocsin.store.sql.alerts.job_deadlines import lost_periods
+from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.backfills.tables import NO_BACKFILL
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.deferred.rows import load_attempts
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.maintenance.retention import load_successes_since
+from tocsin.store.sql.monitoring_tables import (
+    NOT_RECOVERED,
+    STILL_DOWN,
+    incident_subjects,
+    job_deadlines,
+)
+from tocsin.store.sql.monitors.rows import SUBJECT
+from tocsin.store.sql.pools.alerts import PoolWaits
+from tocsin.store.sql.tables import (
+    AWAITS_PARENTS,
+    FAILING,
+    LIVE,
+    PAST_PARENTS,
+    executions,
+    health,
+    timers,
+)
+
+RECENT = 20
+"""How many of a job's newest, and of its oldest unfinished executions are read."""
+
+_IDS: Any = bindparam("ids", expanding=True)
+_OF_JOB = select(executions).where(executions.c.job_id == bindparam("of"), text(NO_BACKFILL))
+_RECENT = _OF_JOB.order_by(executions.c.id.desc()).limit(RECENT)
+_SCHEDULED = (
+    _OF_JOB.where(
+        executions.c.id >= bindparam("first"),
+        executions.c.id < bindparam("before"),
+        executions.c.trigger == TriggerKind.SCHEDULE.value,
+    )
+    .order_by(executions.c.id.desc())
+    .limit(SKIP_WINDOW)
+)
+_UNFINISHED = (
+    _OF_JOB.where(
+        text(LIVE),
+        text(PAST_PARENTS),
+        executions.c.due.between(bindparam("first"), bindparam("now")),
+    )
+    .order_by(executions.c.id)
+    .limit(bindparam("limit"))
+)
+_UNSTARTED = _UNFINISHED.where(
+    executions.c.state == State.PENDING.value, ~executions.c.queued, executions.c.attempt_count == 0
+)
+_AWAITING_PARENTS = (
+    _OF_JOB.where(text(LIVE), text(AWAITS_PARENTS)).order_by(executions.c.id).limit(RECENT)
+)
+_DEADLINES = select(job_deadlines).where(job_deadlines.c.job_id.in_(_IDS))
+_TIMERS = select(timers).where(timers.c.job_id.in_(_IDS))
+_FAILURES = select(health).where(health.c.job_id.in_(_IDS), text(FAILING))
+_member = incident_subjects.c
+_DOWN = select(_member.data).where(_member.subject_id.in_(_IDS), text(STILL_DOWN))
+# Only the column has the time if the incident closed while the subject was down.
+_DISMISSED = (
+    select(_member.subject_id, func.max(_member.recovered_at))
+    .where(_member.subject_id.in_(_IDS), text(NOT_RECOVERED))
+    .with_hint(incident_subjects, "INDEXED BY incident_subjects_dismissed", "sqlite")
+    .group_by(_member.subject_id)
+)
+
+
+def load_recent_executions(conn: Connection, job_id: str) -> list[Execution]:
+    """Load a job's newest executions, newest first."""
+    return _decode(conn.execute(_RECENT, {"of": job_id}).all())
+
+
+def load_activities(
+    conn: Connection, statements: Statements, cache: JobCache, ids: Sequence[str], now: Millis
+) -> list[JobActivity]:
+    """Load the activity of a batch of jobs."""
+    batch = {"ids": ids}
+    definitions = cache.decode_rows(statements.load_jobs(conn, ids))
+    deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
+    next_fires = {row.job_id: row for row in conn.execute(_TIMERS, batch)}
+    failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}
+    subjects = {one.id: one for one in SUBJECT.load_readable(conn.scalars(_DOWN, batch))}
+    dismissed = {row[0]: row[1] for row in conn.execute(_DISMISSED, batch)}
+    policies, pools = load_policies(conn), PoolWaits(conn, now)
+    found = []
+    for job_id in ids:
+        job, row = definitions.get(job_id), deadlines.get(job_id)
+        rule = DEFAULT_RULE if job is None else _rule_for(job, policies.get(job.namespace))
+        key = (job.namespace, job.spec.pool) if job and job.spec.pool else None
+        activity = JobActivity(
+            job_id=job_id,
+            job=job,
+            rule=rule,
+            allowance=Allowance(
+                spec=None if job is None else job.spec,
+                max_wait=0 if key is None else pools.max_wait(key),
+                longest_run=rule.longest,
+            ),
+            subject=subjects.get(job_id),
+            dismissed_at=dismissed.get(job_id) or 0,
+            failures=failures.get(job_id, 0),
+            lost=lost_periods(row),
+            replaced=0 if row is None else row.replaced,
+            unclaimed_due=_timer_due(next_fires.get(job_id), job),
+            unfinished=(),
+            recent=load_recent_executions(conn, job_id),
+        )
+        activity = _with_unfinished_runs(conn, activity, now)
+        waiting = [one.id for one in activity.unfinished if one.waits_for_pool]
+        if key is not None and waiting:
+            since, explanation = pools.waiting_since(waiting), pools.explain(key)
+            activity = replace(activity, pool_waits=since, pool_explanation=explanation)
+        if job is not None and job.spec.after:
+            runs = _decode(conn.execute(_AWAITING_PARENTS, {"of": job_id}).all())
+            activity = replace(activity, awaiting_parents=runs)
+        if rule.skipped_percent is not None:
+            # Where successes were deleted, the share of skips would seem higher.
+            first, before = map(min_id_at_time, (load_successes_since(conn, job_id), now + 1))
+            rows = conn.execute(_SCHEDULED, {"of": job_id, "first": first, "before": before})
+            activity = replace(activity, scheduled=_decode(rows.all()))
+        found.append(activity)
+    return found
+
+
+def _rule_for(job: Job, policy: AlertPolicy | None) -> Rule:
+    rule = DEFAULT_RULE if policy is None else policy.rule_for(as_subject(job))
+    return rule.for_one_off() if job.spec.schedule.is_once else rule
+
+
+def _timer_due(timer: Row[Any] | None, job: Job | None) -> Millis | None:
+    """Return when a timer was due, also if it has been postponed because it cannot be planned."""
+    if timer is None:
+        return None
+    if job is not None and timer.fire_at == job.skipped_fire_at:
+        following = next_fire_time(job.spec.schedule, timer.fire_at)
+        return None if following is None else job.spec.schedule.due(following, job.id)
+    due: Millis = min(timer.due_at, timer.fire_at + (job.spec.schedule.jitter if job else 0))
+    return due
+
+
+def _with_unfinished_runs(conn: Connection, activity: JobActivity, now: Millis) -> JobActivity:
+    """Add the unfinished runs with the earliest deadlines that a user has not dismissed."""
+    allowance, of_job = activity.allowance, {"of": activity.job_id, "now": now}
+    first = activity.dismissed_at - allowance.wait
+    limit = max(RECENT, activity.rule.failures)
+    oldest = {**of_job, "first": first - allowance.run_time(running=True), "limit": limit}
+    rows = {row.id: row for row in conn.execute(_UNFINISHED, oldest)}
+    if len(rows) == limit:
+        unstarted = conn.execute(_UNSTARTED, {**of_job, "first": first + 1, "limit": 1})
+        rows.update((row.id, row) for row in unstarted)
+    runs = _decode(list(rows.values()))
+    unreadable = [rows[key].due for key in rows.keys() - {one.id for one in runs}]
+    deferred = [one.id for one in runs if one.deferred]
+    try:
+        attempts = load_attempts(conn, deferred) if deferred else []
+    except StoreCorrupt:  # The deadline of the run still applies.
+        attempts = []
+    return replace(
+        activity,
+        unfinished=runs,
+        unclaimed_due=min(filter(None, [activity.unclaimed_due, *unreadable]), default=None),
+        attempts={one.execution_id: one for one in attempts if one.phase is not Phase.ENDED},
+    )
+
+
+def _decode(rows: Sequence[Any]) -> list[Execution]:
+    return [one for one in map(try_decode_execution, rows) if one is not None]

@@ -1,0 +1,174 @@
+"""Row access for the alert outbox: one entry per (incident, channel), one state per channel."""
+
+from collections import defaultdict
+from collections.abc import Collection
+from typing import Any
+
+from msgspec.structs import replace
+from sqlalchemy import Connection, bindparam, or_, select, text, update
+
+from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.reconcile import OutboxEntry, build_notified_state
+from tocsin.domain.alerts.state import IncidentState
+from tocsin.domain.alerts.throttle import ChannelState
+from tocsin.domain.instant import Millis
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.rows import sanitize_text
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.deferred.tables import output_messages
+from tocsin.store.sql.monitoring_tables import HAS_PENDING, channel_states, notices
+from tocsin.store.sql.monitors.rows import StructCodec
+from tocsin.store.sql.reliability.tables import reliability_digests as digests
+
+_ENTRY = StructCodec(OutboxEntry)
+_CHANNEL = StructCodec(ChannelState)
+
+OF_CHANNEL = notices.c.namespace == bindparam("of"), notices.c.channel == bindparam("to")
+
+_ROWS = (
+    select(notices)
+    .where(notices.c.incident_id.in_(bindparam("ids", expanding=True)))
+    .with_for_update()
+)
+_CHANNELS = select(channel_states).where(channel_states.c.namespace == bindparam("of"))
+_WAKE = (
+    update(channel_states)
+    .where(
+        channel_states.c.namespace == bindparam("of"),
+        channel_states.c.channel == bindparam("to"),
+        or_(channel_states.c.due_at.is_(None), channel_states.c.due_at > bindparam("at")),
+    )
+    .values(due_at=bindparam("at"))
+)
+_RETRY = (
+    update(notices)
+    .where(*OF_CHANNEL, text(HAS_PENDING), notices.c.error.is_not(None))
+    .values(due_at=bindparam("at"))
+)
+_RETRY_DIGESTS = (
+    update(digests)
+    .where(digests.c.namespace == bindparam("of"), digests.c.channel == bindparam("to"))
+    .where(digests.c.due_at.is_not(None))
+    .values(due_at=bindparam("at"))
+)
+_RETRY_OUTPUT = (
+    update(output_messages)
+    .where(output_messages.c.namespace == bindparam("of"))
+    .where(output_messages.c.channel == bindparam("to"), output_messages.c.due_at > bindparam("at"))
+    .values(due_at=bindparam("at"))
+)
+
+
+def lock_outbox_rows(conn: Connection, incident_ids: Collection[str]) -> dict[str, dict[str, Any]]:
+    """Lock and return the outbox rows of incidents, by incident and channel."""
+    found: dict[str, dict[str, Any]] = defaultdict(dict)
+    for part in sorted_chunks(incident_ids):
+        for row in conn.execute(_ROWS, {"ids": part}):
+            found[row.incident_id][row.channel] = row
+    return found
+
+
+def entry_from_row(row: Any, stored: IncidentState) -> OutboxEntry:
+    """Decode an outbox row; ``stored`` is its incident's state before this transaction began."""
+    entry = None if row.data is None else _ENTRY.try_load(row.data)
+    if entry is None or (entry.sequence, _latest_message_number(entry)) != (row.told, row.wanted):
+        return _decode_legacy_entry(row, stored)
+    return replace(entry, due_at=row.due_at, tries=row.tries, reference=row.reference)
+
+
+def entry_row(entry: OutboxEntry, namespace: str) -> dict[str, object]:
+    """Encode an outbox entry as a row that nodes of version 0.1 can also read."""
+    return {
+        "incident_id": entry.incident_id,
+        "channel": entry.channel,
+        "telling": (entry.pending or NotificationType.CHANGED).value,
+        "wanted": _latest_message_number(entry),
+        "told": entry.sequence,
+        "due_at": entry.due_at,
+        "tries": entry.tries,
+        "since": entry.since,
+        "reference": entry.reference,
+        "error": entry.error and sanitize_text(entry.error),
+        "namespace": namespace,
+        "priority": None if entry.priority is None else entry.priority.value,
+        "digest": entry.digest,
+        "data": _ENTRY.dump(entry),
+    }
+
+
+def load_channels(conn: Connection, namespace: str) -> dict[str, ChannelState]:
+    """Load the stored sending states of a namespace's alert channels, by channel name."""
+    rows = conn.execute(_CHANNELS, {"of": namespace})
+    return {row.channel: _CHANNEL.try_load(row.data) or ChannelState() for row in rows}
+
+
+def save_channel(
+    conn: Connection, namespace: str, name: str, state: ChannelState, due_at: Millis | None
+) -> None:
+    """Store a channel's state, and when to check it for due messages."""
+    due_at = None if due_at is None else max(due_at, state.blocked_until)
+    row = {"namespace": namespace, "channel": name, "due_at": due_at, "data": _CHANNEL.dump(state)}
+    upsert_rows(conn, channel_states, [row])
+
+
+def schedule_channel_check(
+    conn: Connection, namespace: str, name: str, state: ChannelState | None, due_at: Millis
+) -> None:
+    """Schedule a check for a channel's due messages at ``due_at``, or later if it is blocked."""
+    if state is None:
+        save_channel(conn, namespace, name, ChannelState(), due_at)
+    else:
+        conn.execute(_WAKE, {"of": namespace, "to": name, "at": max(due_at, state.blocked_until)})
+
+
+def retry_failed_messages(tx: Transaction, namespace: str, name: str, now: Millis) -> None:
+    """Make a channel's failed messages due now, after an edit or a successful test."""
+    conn = tx.conn
+    params = {"of": namespace, "to": name, "at": now}
+    has_digest = conn.execute(_RETRY_DIGESTS, params).rowcount > 0
+    if (state := load_channels(conn, namespace).get(name)) is not None or has_digest:
+        conn.execute(_RETRY, params)
+        conn.execute(_RETRY_OUTPUT, params)
+        schedule_channel_check(conn, namespace, name, state, now)
+        tx.alerts.wake = True
+
+
+def _latest_message_number(entry: OutboxEntry) -> int:
+    return entry.sequence + (entry.pending is not None)
+
+
+def _decode_legacy_entry(row: Any, stored: IncidentState) -> OutboxEntry:
+    """Reconstruct an outbox entry from a version 0.1 row, which lacks the delivered state.
+
+    Version 0.1 queued a message for every change. The channel is therefore assumed to be up to
+    date, except for a message that is queued, scheduled, or was abandoned after an error.
+    """
+    queued = row.wanted > row.told
+    owed = NotificationType(row.telling) if queued or row.error else None
+    if stored.open and owed in {None, NotificationType.CHANGED}:
+        owed = stored.legacy_pending or (NotificationType.REMINDER if row.error else owed)
+    received = (
+        build_notified_state(stored, NotificationType.CHANGED, row.told) if row.told else None
+    )
+    if received and owed:
+        acknowledged_at = (
+            None if owed is NotificationType.ACKNOWLEDGED else received.acknowledged_at
+        )
+        received = replace(received, open=True, acknowledged_at=acknowledged_at)
+    return OutboxEntry(
+        incident_id=row.incident_id,
+        channel=row.channel,
+        sequence=row.told,
+        received=received,
+        unconfirmed=None if owed is None else build_notified_state(stored, owed, row.told + 1),
+        needs_resolve=bool(row.told or row.tries),
+        has_message=row.told > 0,
+        reference=row.reference,
+        digest=row.digest,
+        pending=owed if queued else None,
+        due_at=row.due_at,
+        since=row.since,
+        tries=row.tries,
+        error=row.error,
+    )

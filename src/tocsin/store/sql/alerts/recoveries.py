@@ -1,0 +1,172 @@
+"""Whether a job's success is a recovery: no later period went wrong, and nothing is overdue."""
+
+from collections import defaultdict
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import replace
+from typing import Any
+
+from sqlalchemy import Connection, bindparam, func, or_, select, text, union
+
+from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses, stands_for
+from tocsin.domain.alerts.job_problems import prevents_recovery
+from tocsin.domain.alerts.job_signals import recovery_signal
+from tocsin.domain.alerts.signal import SignalKind
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, fire_time_from_id
+from tocsin.domain.instant import Millis
+from tocsin.store.sql.alerts.job_activity import RECENT, load_activities
+from tocsin.store.sql.alerts.job_deadlines import (
+    add_lost_periods,
+    clear_deadlines,
+    lock_deadlines,
+    lost_periods,
+    request_checks,
+)
+from tocsin.store.sql.alerts.signals import add_signals
+from tocsin.store.sql.backfills.tables import NO_BACKFILL
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects
+from tocsin.store.sql.monitors.rows import SUBJECT
+from tocsin.store.sql.tables import FAILING, LIVE, UNSUCCESSFUL, executions, health, timers
+
+_row = executions.c
+_IDS: Any = bindparam("ids", expanding=True)
+_IN_RANGE = (
+    _row.job_id == bindparam("of"),
+    _row.id >= bindparam("first"),
+    text(UNSUCCESSFUL),
+    _row.finished_at >= bindparam("since"),
+)
+_FAILING = select(health.c.job_id, health.c.since).where(in_ids(health.c.job_id), text(FAILING))
+_DOWN = select(incident_subjects.c.data).where(
+    incident_subjects.c.subject_id.in_(_IDS), text(STILL_DOWN)
+)
+_LAST_FAILED_PERIOD = select(
+    func.max(func.coalesce(_row.original_fire_time, _row.fire_time))
+).where(
+    *_IN_RANGE,
+    text(NO_BACKFILL),
+    _row.state == State.FAILED.value,
+    _row.id < bindparam("before"),  # Later ones are from a clock that has been set back.
+    _row.id.not_in(_IDS),
+)
+_LOSSES = (
+    select(executions)
+    .where(*_IN_RANGE, _row.trigger == TriggerKind.SCHEDULE.value)
+    .order_by(_row.id.desc())
+    .limit(RECENT)
+)
+_WITH_OTHER_WORK = union(
+    select(_row.job_id).where(_row.job_id.in_(_IDS), text(LIVE), _row.due <= bindparam("now")),
+    select(timers.c.job_id).where(
+        timers.c.job_id.in_(_IDS),
+        or_(timers.c.due_at <= bindparam("now"), timers.c.fire_at <= bindparam("long_ago")),
+    ),
+)
+
+
+def load_failed_periods(conn: Connection, results: Sequence[Execution]) -> dict[str, Millis]:
+    """For failing jobs with a success in ``results``, return their latest failed period.
+
+    It is 0 if no success is for an earlier one. Failures in ``results`` are not considered.
+    """
+    succeeded = (one.job_id for one in results if one.state is State.SUCCEEDED)
+    failing = {
+        row.job_id: row.since
+        for part in sorted_chunks(succeeded)
+        for row in conn.execute(_FAILING, {"ids": part})
+    }
+    by_job = defaultdict(list)
+    for one in results if failing else ():
+        if one.job_id in failing:
+            by_job[one.job_id].append(one)
+    found = {}
+    for job_id, own in by_job.items():
+        parameters = {
+            "of": job_id,
+            "first": min_id_at_time(min(one.logical_time for one in own) + 1),
+            "before": min_id_at_time(max(one.finished_at or 0 for one in own) + 1),
+            "since": failing[job_id],
+            "ids": [one.id for one in own],
+        }
+        found[job_id] = conn.scalar(_LAST_FAILED_PERIOD, parameters) or 0
+    return found
+
+
+def settle_lost_periods(
+    conn: Connection, results: Mapping[str, Execution], *, check_again: bool
+) -> set[str]:
+    """Forget the lost periods that each job's result stands for; return the jobs that have more.
+
+    With ``check_again``, the next sweep checks the jobs that had any.
+    """
+    settled, remaining = [], []
+    for row in lock_deadlines(conn, results):
+        result = results[row.job_id]
+        if result.state is State.FAILED and row.replaced:
+            continue  # Replaced runs and failures add up until a success.
+        settled.append(row.job_id)
+        if (lost := lost_periods(row)) is not None:
+            remaining += _load_other_losses(conn, result, lost)
+    clear_deadlines(conn, settled)
+    add_lost_periods(conn, remaining)
+    if check_again and settled:
+        request_checks(conn, settled, max(results[one].finished_at or 0 for one in settled))
+    return {one.job_id for one in remaining}
+
+
+def find_still_overdue(
+    conn: Connection, statements: Statements, ids: Collection[str], now: Millis, *, any_job: bool
+) -> set[str]:
+    """Return the jobs that a success does not recover, and have the sweep follow them up.
+
+    Unless ``any_job`` is set, a job without other due work is known to have recovered.
+    """
+    found: set[str] = set()
+    for part in sorted_chunks(ids):
+        parameters = {"ids": part, "now": now, "long_ago": now - START_WITHIN}
+        busy = part if any_job else conn.scalars(_WITH_OTHER_WORK, parameters).all()
+        if busy:
+            activities = load_activities(conn, statements, JobCache(len(busy)), busy, now)
+            found.update(one.job_id for one in activities if prevents_recovery(one, now))
+    request_checks(conn, found, now)
+    return found
+
+
+def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
+    """End the alerts of jobs whose waiting runs have ended because they were unnecessary.
+
+    A standby may never run again, so its original's run makes up for its misses, though not for a
+    failure. A run that an edit has removed is no longer late.
+    """
+    scheduled = [one for one in runs if one.trigger is TriggerKind.SCHEDULE]
+    standbys = {one.job_id: one for one in scheduled if one.reason is Reason.NOT_NEEDED}
+    removed = {one.id: one for one in scheduled if one.reason is Reason.CHANGED}
+    behind = settle_lost_periods(tx.conn, standbys, check_again=False)
+    signals = {}
+    for part in sorted_chunks({one.job_id for one in scheduled} - behind):
+        for subject in SUBJECT.load_readable(tx.conn.scalars(_DOWN, {"ids": part})):
+            if subject.id in standbys and subject.trouble in {Trouble.MISSED, Trouble.LATE}:
+                signals[subject.id] = recovery_signal(standbys[subject.id])
+            elif subject.execution_id in removed and subject.trouble is Trouble.LATE:
+                signal = recovery_signal(removed[subject.execution_id])
+                signals[subject.id] = replace(signal, sign=SignalKind.SET_ASIDE)
+    now = max(one.finished_at or 0 for one in runs)
+    overdue = find_still_overdue(tx.conn, tx.statements, signals, now, any_job=False)
+    add_signals(tx, [signals[key] for key in sorted(signals.keys() - overdue)])
+
+
+def _load_other_losses(conn: Connection, result: Execution, lost: LostPeriods) -> list[Execution]:
+    """Load the lost runs of a job that its result does not stand for, oldest first."""
+    first = result.logical_time + 1
+    if result.retry_of is not None:  # It may be one of a range of skipped fire times.
+        first = min(first, fire_time_from_id(result.retry_of))
+    parameters = {"of": result.job_id, "first": min_id_at_time(first), "since": lost.ended_at}
+    rows = reversed(conn.execute(_LOSSES, parameters).all())
+    losses = list_losses(filter(None, map(try_decode_execution, rows)), lost)
+    return [one for one in losses if not stands_for(result, one)]

@@ -1,0 +1,364 @@
+"""The periodic scan for jobs and monitors that are down but have raised no alert.
+
+Each ``find_*`` function is read-only, and uses an index that skips healthy jobs and monitors. The
+next handler below it locks and rechecks the rows that were found.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+import structlog
+from sqlalchemy import Connection, bindparam, exists, func, or_, select, text, union_all
+
+from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.job_deadlines import START_WITHIN, grace_after_outage
+from tocsin.domain.alerts.job_problems import check_job
+from tocsin.domain.alerts.job_signals import failure_signal
+from tocsin.domain.alerts.lifecycle import ONE_OFF_EXPIRY
+from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
+from tocsin.domain.alerts.policy import FOREVER, RunLimits
+from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.deferred import missing_worker_signal
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.execution import State
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.job import JobStatus
+from tocsin.domain.monitors.model import SHORTEST_OUTAGE
+from tocsin.domain.monitors.state import Outage
+from tocsin.store.port.monitors import LAST_AVAILABLE_AT
+from tocsin.store.sql.alerts.incidents import request_review
+from tocsin.store.sql.alerts.job_activity import load_activities, load_recent_executions
+from tocsin.store.sql.alerts.job_deadlines import clear_deadlines, request_checks, update_deadline
+from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.signals import (
+    add_signals,
+    find_alerting_subjects,
+    lock_incidents,
+    request_full_sweep,
+)
+from tocsin.store.sql.backfills.tables import NO_BACKFILL
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.json_fields import json_equals, json_has_array
+from tocsin.store.sql.common.metadata_keys import get_metadata
+from tocsin.store.sql.common.rows import parse_stored_tags
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.deferred.rows import decode_attempt
+from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.dependencies.tables import parent_waits
+from tocsin.store.sql.monitoring_tables import (
+    HAS_PENDING,
+    NOT_UP,
+    OPEN,
+    UNCHECKED,
+    channel_states,
+    incident_subjects,
+    incidents,
+    job_deadlines,
+    monitors,
+    notices,
+    outages,
+    watches,
+)
+from tocsin.store.sql.monitors.listing import IS_ALERTING
+from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_from_row
+from tocsin.store.sql.pools.alerts import PoolWaits
+from tocsin.store.sql.tables import FAILING, LIVE, PAST_PARENTS, executions, health, jobs, timers
+
+log = structlog.stdlib.get_logger("tocsin.store")
+
+CATCH_UP_RECHECK: Millis = 10 * SECOND
+"""How often a monitor's missed run is checked again while it is excused by a recent outage."""
+
+_IS_ACTIVE = jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.COMPLETED.value])
+
+
+def job_is_active(job_id: Any) -> Any:
+    """Build the SQL condition that a job is active or completed."""
+    return select(jobs.c.id).where(jobs.c.id == job_id, _IS_ACTIVE).scalar_subquery().is_not(None)
+
+
+def last_incident_end(subject_id: Any) -> Any:
+    """Build a subquery for the time at which a job or monitor left its last incident.
+
+    The value is 0 if there was no incident, and ``FOREVER`` if the incident is ongoing.
+    """
+    end, is_own = incident_subjects.c.recovered_at, incident_subjects.c.subject_id == subject_id
+    ongoing = select(func.coalesce(end, FOREVER)).where(is_own, end.is_(None)).limit(1)
+    last = select(end).where(is_own, end.is_not(None)).order_by(end.desc()).limit(1)
+    return func.coalesce(ongoing.scalar_subquery(), last.scalar_subquery(), 0)
+
+
+def _select_unchecked_work(*conditions: Any) -> Any:
+    """Select the job and due time of work that was due ``by``, unless a check follows ``soon``."""
+    late_timers = select(timers.c.job_id, timers.c.due_at).where(timers.c.due_at <= bindparam("by"))
+    late = union_all(
+        *(late_timers.where(timers.c.exact == exact) for exact in (False, True)),
+        select(executions.c.job_id, executions.c.due).where(
+            text(LIVE), text(PAST_PARENTS), executions.c.due <= bindparam("by"), *conditions
+        ),
+        select(parent_waits.c.job_id, parent_waits.c.check_at).where(
+            parent_waits.c.check_at <= bindparam("by")
+        ),
+    ).subquery("late")
+    checked = exists().where(
+        job_deadlines.c.job_id == late.c.job_id, job_deadlines.c.check_at <= bindparam("soon")
+    )
+    return select(late).where(~checked)
+
+
+_STALLED = _select_unchecked_work()
+# A node reports the late calls that it is making.
+_DELAYED = _select_unchecked_work(or_(executions.c.owner.is_(None), executions.c.attempt_count > 0))
+_DEADLINES = select(job_deadlines).where(
+    text(UNCHECKED), job_deadlines.c.check_at <= bindparam("now")
+)
+_LAST_OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(2)
+
+_FAILING_JOBS = select(health).where(
+    text(FAILING),
+    # Not if this series of failures has an incident, or had one that a user closed.
+    last_incident_end(health.c.job_id) < health.c.since,
+    job_is_active(health.c.job_id),
+    or_(
+        health.c.since > bindparam("expired"),
+        select(timers.c.fire_at).where(timers.c.job_id == health.c.job_id).scalar_subquery() > 0,
+    ),
+)
+_IS_SILENT = text(OPEN_ATTEMPT), json_equals(deferred_attempts.c.data, "silent", value=True)
+_HAS_NO_INCIDENT = (
+    executions.c.id == deferred_attempts.c.execution_id,
+    executions.c.finished_at.is_(None),
+    text(NO_BACKFILL),
+    job_is_active(executions.c.job_id),
+    last_incident_end(executions.c.job_id) < FOREVER,
+)
+# A subquery instead of a join, so that PostgreSQL starts from the index of open attempts.
+_SILENT_RUNS = select(deferred_attempts.c.execution_id).where(
+    *_IS_SILENT, select(executions.c.id).where(*_HAS_NO_INCIDENT).scalar_subquery().is_not(None)
+)
+_silent_attempts = (
+    select(func.count())
+    .where(deferred_attempts.c.execution_id == executions.c.id, *_IS_SILENT)
+    .correlate(executions)
+    .scalar_subquery()
+)
+_IS_FAILING = select(
+    exists().where(health.c.job_id == bindparam("of"), text(FAILING))
+    | exists().where(job_deadlines.c.job_id == bindparam("of"))
+    | exists().where(executions.c.job_id == bindparam("of"), text(LIVE), _silent_attempts > 0)
+)
+_DOWN_MONITORS = select(watches.c.monitor_id).where(
+    text(NOT_UP),
+    IS_ALERTING,
+    last_incident_end(watches.c.monitor_id) < FOREVER,
+)
+_channel_due = select(channel_states.c.due_at).where(
+    channel_states.c.namespace == notices.c.namespace, channel_states.c.channel == notices.c.channel
+)
+_LEGACY = union_all(
+    select(incidents.c.id).where(text(OPEN), ~json_has_array(incidents.c.data, "route")),
+    select(notices.c.incident_id).where(
+        text(HAS_PENDING),
+        or_(notices.c.priority.is_(None), _channel_due.scalar_subquery().is_(None)),
+    ),
+)
+
+
+def is_job_failing(conn: Connection, job_id: str) -> bool:
+    """Whether a job has failed, must succeed by a deadline, or has an unresponsive worker."""
+    return bool(conn.scalar(_IS_FAILING, {"of": job_id}))
+
+
+def find_stalled_jobs(conn: Connection, now: Millis) -> Sequence[str]:
+    """Find jobs with a timer or an unfinished execution that may be overdue."""
+    if not has_caught_up_after_outage(conn, now):
+        return ()
+    found = conn.scalars(_STALLED, {"by": now - START_WITHIN, "soon": now + START_WITHIN}).all()
+    waiting = PoolWaits(conn, now).jobs_waiting_too_long()
+    return [*found, *(waiting - find_alerting_subjects(conn, waiting)), *_late_jobs(conn, now)]
+
+
+def _late_jobs(conn: Connection, now: Millis) -> list[str]:
+    """Find jobs with unfinished work that has been due for longer than their rule's ``late``."""
+    policies = load_policies(conn)
+    least = RunLimits.from_rules(rule for one in policies.values() for rule in one.rules).late
+    if least is None:
+        return []
+    oldest: dict[str, Millis] = {}
+    for job_id, due in conn.execute(_DELAYED, {"by": now - least, "soon": now}):
+        oldest[job_id] = min(due, oldest.get(job_id, due))
+    found = []
+    definitions = select(jobs.c.id, jobs.c.namespace, jobs.c.name, jobs.c.spec)
+    for part in sorted_chunks(oldest):
+        for row in conn.execute(definitions.where(jobs.c.id.in_(part))):
+            subject = Subject(
+                kind=SubjectKind.JOB,
+                id=row.id,
+                name=row.name,
+                tags=tuple(parse_stored_tags(row.spec) or ()),
+                trouble=Trouble.LATE,
+                since=oldest[row.id],
+                last_at=now,
+            )
+            policy = policies.get(row.namespace)
+            late = None if policy is None else policy.rule_for(subject).late
+            if late is not None and subject.since + late <= now:
+                found.append(row.id)
+    return found
+
+
+def check_stalled_jobs(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
+    """Check jobs now, and again whenever one of their runs may be overdue."""
+    # Locked, so that a concurrent pause sees the alert and ends it.
+    active = select(jobs.c.id).where(jobs.c.id.in_(ids), _IS_ACTIVE)
+    locked = tx.conn.scalars(
+        active.with_for_update(read=True, key_share=True, skip_locked=True)
+    ).all()
+    request_checks(tx.conn, locked, now)
+    check_deadlines(tx, ids, now)
+
+
+def find_due_deadlines(conn: Connection, now: Millis) -> Sequence[str]:
+    """Find the jobs whose next check is due."""
+    found = conn.scalars(_DEADLINES, {"now": now}).all()
+    return found if found and has_caught_up_after_outage(conn, now) else ()
+
+
+def check_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
+    """Report what is overdue about these jobs, or no longer is; schedule the next checks."""
+    conn = tx.conn
+    job_id = job_deadlines.c.job_id
+    query = _DEADLINES.add_columns(job_is_active(job_id).label("active")).where(job_id.in_(ids))
+    # A result locks the row too, which orders this check and that result.
+    locked = query.with_for_update(of=job_deadlines, skip_locked=True)
+    rows = conn.execute(locked, {"now": now}).all()
+    active = [row.job_id for row in rows if row.active]
+    done = [row.job_id for row in rows if not row.active]
+    for activity in load_activities(conn, tx.statements, tx.cache, active, now) if active else ():
+        verdict = check_job(activity, now)
+        if verdict.signal is not None:
+            add_signals(tx, [verdict.signal], now=now)
+        if verdict.lost is None and verdict.check_at is None:
+            done.append(activity.job_id)
+        elif verdict.lost is None:
+            update_deadline(conn, activity.job_id, check_at=verdict.check_at, ended_at=None)
+        else:
+            update_deadline(conn, activity.job_id, check_at=verdict.check_at)
+    clear_deadlines(conn, done)
+
+
+def find_failing_jobs(conn: Connection, now: Millis) -> Sequence[str]:
+    """Find failing jobs without an incident, for example after a threshold was lowered."""
+    return conn.scalars(_FAILING_JOBS, {"expired": now - ONE_OFF_EXPIRY}).all()
+
+
+def report_failing_jobs(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
+    """Evaluate each job's last failure again under the current alert rules."""
+    query = _FAILING_JOBS.where(health.c.job_id.in_(ids)).with_for_update(
+        of=health, skip_locked=True
+    )
+    for row in tx.conn.execute(query, {"expired": now - ONE_OFF_EXPIRY}).all():
+        add_signals(tx, [_last_failure(tx.conn, row.job_id, row.since, row.failures)], now=now)
+
+
+def report_pause_by_rule(tx: Transaction, job_id: str, rule: str, now: Millis) -> None:
+    """Announce that an alert rule has paused a job, opening an incident if there is none."""
+    failing = tx.conn.execute(
+        select(health).where(health.c.job_id == job_id, text(FAILING))
+    ).first()
+    replaced = tx.conn.scalar(
+        select(job_deadlines.c.replaced).where(job_deadlines.c.job_id == job_id)
+    )
+    since, failures = (failing.since, failing.failures) if failing else (now, 0)
+    signal = _last_failure(tx.conn, job_id, since, max(1, failures + (replaced or 0)))
+    add_signals(tx, [replace(signal, at=now, paused_by=rule)])
+
+
+def _last_failure(conn: Connection, job_id: str, since: Millis, count: int) -> Signal:
+    for one in load_recent_executions(conn, job_id):
+        if one.state is State.FAILED:
+            return failure_signal(one, count=count, since=since)
+    signal = Signal(kind=SubjectKind.JOB, id=job_id, sign=SignalKind.DOWN, at=since)
+    return replace(signal, trouble=Trouble.FAILED, count=count)
+
+
+def find_overdue_jobs(conn: Connection, _now: Millis) -> Sequence[str]:
+    """Find the jobs that may be overdue, whose rule, pool or incident may have changed."""
+    return conn.scalars(select(job_deadlines.c.job_id)).all()
+
+
+def recheck_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
+    """Schedule an immediate check of the jobs' deadlines."""
+    for job_id in ids:
+        update_deadline(tx.conn, job_id, check_at=now)
+
+
+def find_overdue_heartbeats(conn: Connection, _now: Millis) -> Sequence[str]:
+    """Find running executions whose worker's heartbeat is overdue, and that have no incident."""
+    return conn.scalars(_SILENT_RUNS).all()
+
+
+def report_overdue_heartbeats(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
+    """Apply the current alert rules to executions whose worker's heartbeat is overdue."""
+    query = (
+        select(deferred_attempts.c.data, last_incident_end(executions.c.job_id).label("left_at"))
+        .where(*_IS_SILENT, *_HAS_NO_INCIDENT, executions.c.id.in_(ids))
+        .with_for_update(of=executions, skip_locked=True)
+    )
+    for row in tx.conn.execute(query).all():
+        attempt = decode_attempt(row.data)
+        signal = missing_worker_signal(attempt, now)
+        if attempt.silent and row.left_at < (signal.since or now):
+            add_signals(tx, [signal], now=now)
+
+
+def find_down_monitors(conn: Connection, _now: Millis) -> Sequence[str]:
+    """Find monitors that are down without an open incident."""
+    return conn.scalars(_DOWN_MONITORS).all()
+
+
+def report_down_monitors(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
+    """Raise alerts for down monitors that have no incident, or schedule them if not yet due."""
+    left_at = last_incident_end(monitors.c.id)
+    query = (
+        _DOWN_MONITORS.add_columns(monitors, watches.c.data, left_at.label("left_at"))
+        .where(monitors.c.id == watches.c.monitor_id, monitors.c.id.in_(ids))
+        .with_for_update(of=watches, skip_locked=True)
+    )
+    again_at, caught_up = FOREVER, has_caught_up_after_outage(tx.conn, now)
+    for row in tx.conn.execute(query).all():
+        try:
+            monitor, state = monitor_from_row(row), MONITOR_STATE.load(row.data)
+        except StoreCorrupt as error:
+            log.error("monitor.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
+            continue
+        signal = rebuild_down_signal(monitor, state, row.left_at, now)
+        if signal is None:
+            continue
+        if signal.at <= now and (caught_up or row.left_at < state.since):
+            add_signals(tx, [signal], now=now)
+        else:
+            again_at = min(again_at, signal.at if signal.at > now else now + CATCH_UP_RECHECK)
+    if again_at < FOREVER:
+        request_full_sweep(tx, again_at)
+
+
+def find_legacy_incidents(conn: Connection, _now: Millis) -> Sequence[str]:
+    """Return the ids of incidents whose row or queued messages are in the version 0.1 format."""
+    return conn.scalars(_LEGACY).all()
+
+
+def upgrade_legacy_incidents(tx: Transaction, ids: Sequence[str], _now: Millis) -> None:
+    """Schedule version 0.1 incidents for re-evaluation, which rewrites them in the new format."""
+    lock_incidents(tx.conn)
+    request_review(tx, incidents.c.id.in_(ids))
+
+
+def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
+    """Return whether the nodes have had time to start the runs that an outage delayed."""
+    running_at = get_metadata(conn, LAST_AVAILABLE_AT)
+    if running_at is None or now - int(running_at) > SHORTEST_OUTAGE:
+        return False  # An outage has just ended, and is not recorded yet.
+    recent = [Outage(start=start, end=end) for start, end in conn.execute(_LAST_OUTAGES)]
+    return not recent or abs(now - recent[0].end) >= grace_after_outage(*recent)

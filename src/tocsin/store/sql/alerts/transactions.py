@@ -1,0 +1,99 @@
+"""The last steps of a transaction, which commit a change together with the alerts it causes."""
+
+from collections.abc import Iterator, Sequence
+from hashlib import blake2b
+from itertools import count
+
+import structlog
+from sqlalchemy.exc import SQLAlchemyError
+
+from tocsin.domain.alerts.grouping import apply_signals
+from tocsin.domain.alerts.policy import FOREVER
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.instant import Millis
+from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
+from tocsin.store.sql.alerts.inputs import load_grouping_input
+from tocsin.store.sql.alerts.signals import (
+    FULL_SWEEP_AT,
+    LAST_INCIDENT,
+    lock_incidents,
+    pop_deferred_signals,
+    store_pause_requests,
+    store_signals,
+)
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata, swap_metadata
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.descriptions import describe_signals
+from tocsin.store.sql.monitoring_tables import incidents
+
+log = structlog.stdlib.get_logger("tocsin.alerts")
+
+
+def update_incidents(tx: Transaction) -> None:
+    """Apply a transaction's health changes to incidents, or else store them for a retry."""
+    if new := tx.alerts.signals:
+        ids = sorted({signal.id for signal in new})
+        if not process_signals(tx, ids, tx.alerts.now, new=new):
+            store_signals(tx.conn, new)
+
+
+def schedule_reviews(tx: Transaction) -> None:
+    """Store the incident reviews and the full sweep that a transaction has requested."""
+    conn, sweep_at = tx.conn, tx.alerts.sweep_at
+    for part in sorted_chunks(tx.alerts.reviews):
+        lock_incidents(conn)
+        request_review(tx, incidents.c.id.in_(part))
+    if sweep_at < FOREVER:
+        lock_incidents(conn)
+        if sweep_at < int(get_metadata(conn, FULL_SWEEP_AT) or FOREVER):
+            swap_metadata(conn, FULL_SWEEP_AT, str(sweep_at))
+
+
+def process_signals(
+    tx: Transaction,
+    ids: Sequence[str],
+    now: Millis,
+    *,
+    new: Sequence[Signal] = (),
+) -> bool:
+    """Update incidents from the health changes of jobs or monitors, stored ones before ``new``.
+
+    On an error, rolls back to a savepoint and returns ``False``, so the caller can still commit.
+    """
+    conn = tx.conn
+    conn.exec_driver_sql("SAVEPOINT alarm")
+    done = True
+    try:
+        last = lock_incidents(conn)
+        signals = [*pop_deferred_signals(conn, ids), *new]
+        if found := describe_signals(conn, tx.statements, tx.cache, signals):
+            stored = load_grouping_input(conn, tx.statements, tx.cache, found)
+            result = apply_signals(
+                found, stored, now, ids=_generate_incident_ids(last, now, ids[0])
+            )
+            newest = max((one.number for one in result.incidents.values()), default=0)
+            if newest > last:
+                set_metadata(conn, LAST_INCIDENT, str(newest), if_value=str(last))
+            save_memberships(conn, result.memberships.values())
+            store_pause_requests(tx, result.pauses.values())
+            save_incidents(tx, result.incidents.values(), stored.policies, now)
+            for part in sorted_chunks(result.reviews):
+                request_review(tx, incidents.c.id.in_(part))
+    except Exception as error:
+        try:
+            conn.exec_driver_sql("ROLLBACK TO SAVEPOINT alarm")
+        except SQLAlchemyError:
+            raise error from None  # The error aborted the whole transaction.
+        log.exception("alarm.put_off", subjects=len(ids), first=ids[0])
+        done = False
+    conn.exec_driver_sql("RELEASE SAVEPOINT alarm")
+    return done
+
+
+def _generate_incident_ids(last: int, now: Millis, subject_id: str) -> Iterator[tuple[str, int]]:
+    """Yield incident ids and numbers; ids sort by time and differ between installations."""
+    tail = blake2b(subject_id.encode(), digest_size=5).hexdigest()
+    for number in count(last + 1):
+        digits = f"{number & 0xFFFFFFFF:08x}{tail}"
+        yield f"{min_id_at_time(now)[:14]}7{digits[:3]}-8{digits[3:6]}-{digits[6:]}", number

@@ -1,0 +1,63 @@
+"""Reading and writing backfills, also in the transactions that end executions."""
+
+from collections import defaultdict
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, bindparam, select, text
+
+from tocsin.domain.backfill.model import Backfill, apply_result
+from tocsin.domain.execution import Execution
+from tocsin.store.sql.backfills.tables import OPEN, backfills
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.monitors.rows import StructCodec
+
+BACKFILL = StructCodec(Backfill)
+
+OPEN_BACKFILLS = (
+    select(backfills.c.data)
+    .where(text(OPEN))
+    .with_hint(backfills, "INDEXED BY backfills_closed", "sqlite")
+)
+_LOCK_OPEN = (
+    OPEN_BACKFILLS.where(backfills.c.job_id.in_(bindparam("ids", expanding=True)))
+    .order_by(backfills.c.id)
+    .with_for_update()
+)
+
+
+def lock_open_backfills(conn: Connection, job_ids: Sequence[str]) -> list[Backfill]:
+    """Lock and return the open backfills of jobs, oldest first. Lock executions before this."""
+    return BACKFILL.load_readable(
+        data for part in sorted_chunks(job_ids) for data in conn.scalars(_LOCK_OPEN, {"ids": part})
+    )
+
+
+def write_backfills(conn: Connection, changed: Sequence[Backfill]) -> None:
+    """Insert or replace backfills."""
+    rows = [
+        {
+            "id": one.id,
+            "job_id": one.job_id,
+            "check_at": one.check_at,
+            "closed_at": None if one.open else one.finished_at,
+            "data": BACKFILL.dump(one),
+        }
+        for one in changed
+    ]
+    upsert_rows(conn, backfills, rows)
+
+
+def record_backfill_results(tx: Transaction, reruns: Sequence[Execution]) -> None:
+    """Apply finished executions that have an ``original_fire_time`` to their jobs' backfills."""
+    by_job = defaultdict(list)
+    for run in reruns:
+        by_job[run.job_id].append(run)
+    for before in lock_open_backfills(tx.conn, list(by_job)):
+        after = before
+        for run in by_job[before.job_id]:
+            after = apply_result(after, run)
+        if after != before:
+            write_backfills(tx.conn, [after])
+            tx.alerts.wake = True

@@ -1,0 +1,52 @@
+"""The check that a schedule which is being saved has its calendar's present days."""
+
+from collections.abc import Iterable
+
+from sqlalchemy import Connection, select
+
+from tocsin.domain.codec import INHERITED_SCHEDULE
+from tocsin.domain.errors import Conflict
+from tocsin.domain.resources import DocumentKind
+from tocsin.domain.schedule import Schedule
+from tocsin.store.sql.common.rows import load_json
+from tocsin.store.sql.monitoring_tables import documents
+
+
+def load_open_days(conn: Connection, namespace: str, name: str, *, shared: bool) -> str | None:
+    """Lock a calendar until the commit, and return its encoded days; ``None`` if it is missing."""
+    query = select(documents.c.data).filter_by(
+        kind=DocumentKind.CALENDAR.value, namespace=namespace, name=name
+    )
+    data = conn.scalar(query.with_for_update(read=shared))
+    return None if data is None else str(load_json(data)["open_days"])
+
+
+def require_current_calendar(
+    conn: Connection, namespace: str, schedule: Schedule | None, old_spec: str
+) -> None:
+    """Check an edited schedule, unless its locked ``old_spec`` has the same copy.
+
+    An edit of that calendar waits for the lock, so waiting for it in turn would be a deadlock.
+    """
+    if schedule is not None and (days := schedule.days) and days.calendar:
+        stored = load_json(old_spec)
+        old = stored.get(INHERITED_SCHEDULE) or stored.get("schedule") or {}
+        if (old.get("calendar"), old.get("open_days")) != (days.calendar, days.open_days.encode()):
+            require_current_calendars(conn, [(namespace, schedule)])
+
+
+def require_current_calendars(conn: Connection, schedules: Iterable[tuple[str, Schedule]]) -> None:
+    """Raise ``Conflict`` if a schedule, given with its namespace, has an outdated calendar.
+
+    The lock makes a concurrent edit of the calendar wait, and then find the new user.
+    """
+    copies = {
+        (namespace, days.calendar, days.open_days)
+        for namespace, schedule in schedules
+        if (days := schedule.days) and days.calendar
+    }
+    for namespace, name, open_days in copies:
+        if load_open_days(conn, namespace, name, shared=True) != open_days.encode():
+            raise Conflict(
+                f"the calendar {name} was changed during this request; try again", code="contended"
+            )

@@ -1,0 +1,91 @@
+"""Finding the fires that are due soon, and those of them that will start on time."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+from sqlalchemy import Connection, bindparam, false, func, select, true, union_all
+
+from tocsin.domain.execution import State, execution_id
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Overlap
+from tocsin.domain.planning import apply_overlap_policy
+from tocsin.store.port.maintenance import UpcomingFire
+from tocsin.store.sql.common.bulk_query import BulkQuery
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.pools.entries import load_pools_in_use
+from tocsin.store.sql.tables import nodes, timers
+
+MAX_EXAMINED = 20_000
+"""The maximum number of timers that one query sorts, for each value of ``exact``."""
+
+# One range of the index ``timers_due`` for each kind.
+_DUE = union_all(
+    *(
+        select(timers.c.job_id, timers.c.due_at, timers.c.lane, timers.c.exact)
+        .where(
+            timers.c.exact == exact,
+            timers.c.due_at > bindparam("after"),
+            timers.c.due_at <= bindparam("until"),
+            timers.c.lane.not_in(bindparam("skip", expanding=True)),
+        )
+        .order_by(timers.c.due_at)
+        .limit(MAX_EXAMINED)
+        .subquery()
+        .select()
+        for exact in (false(), true())
+    )
+).subquery()
+# At random: the first jobs by id often have one origin, though their lane has several.
+_POSITION = func.row_number().over(
+    partition_by=_DUE.c.lane, order_by=(_DUE.c.due_at, func.random())
+)
+# An earlier instant counts once, so that a burst does not hide the fires that follow it.
+_EARLIER_FIRES = func.rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
+_EARLIER_INSTANTS = func.dense_rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
+_RANKED = select(_DUE, (_POSITION - _EARLIER_FIRES + _EARLIER_INSTANTS).label("place")).subquery()
+UPCOMING = BulkQuery(
+    select(_RANKED.c.job_id, _RANKED.c.due_at, _RANKED.c.lane, _RANKED.c.exact)
+    .where(_RANKED.c.place <= bindparam("per_lane"))
+    .order_by(_RANKED.c.place, _RANKED.c.due_at)
+    .limit(bindparam("limit"))
+)
+"""Parameters: after, until, skip (lanes), per_lane, limit."""
+
+_NODE_COUNT = select(func.count()).select_from(nodes)
+
+
+def has_several_nodes(conn: Connection) -> bool:
+    """Return whether more than one node is registered."""
+    return conn.execute(_NODE_COUNT).scalar_one() > 1
+
+
+def without_overlapping(
+    conn: Connection, statements: Statements, fires: Sequence[UpcomingFire]
+) -> list[UpcomingFire]:
+    """Leave out the fires that their overlap policy would skip or queue now."""
+    exclusive = [one.job.id for one in fires if one.job.spec.execution_overlap is not Overlap.ALLOW]
+    live = statements.count_unfinished(conn, exclusive) if exclusive else {}
+
+    def starts(fire: UpcomingFire) -> bool:
+        decision = apply_overlap_policy(fire.job.spec.execution_overlap, live[fire.job.id])
+        return decision.state is State.PENDING and not decision.queued
+
+    return [one for one in fires if one.job.id not in live or starts(one)]
+
+
+def within_pool_limits(
+    conn: Connection, fires: Sequence[UpcomingFire], now: Millis
+) -> list[UpcomingFire]:
+    """Leave out the fires that would wait for their pool if no attempt ended before them."""
+    pooled = [(one, (one.job.namespace, one.job.spec.pool)) for one in fires if one.job.spec.pool]
+    if not pooled:
+        return list(fires)
+    states = load_pools_in_use(conn, now, sorted({key for _, key in pooled}))
+    loads = {key: state.load for key, state in states.items() if state.first_due is None}
+    admitted = set()
+    # In the order of the queue.
+    for fire, key in sorted(pooled, key=lambda one: execution_id(one[0].job.id, one[0].due_at)):
+        if key in loads and (load := replace(loads[key], now=fire.due_at)).free_slots(1):
+            loads[key] = load.with_started_attempts(1)
+            admitted.add(fire.job.id)
+    return [one for one in fires if one.job.spec.pool is None or one.job.id in admitted]

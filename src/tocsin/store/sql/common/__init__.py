@@ -1,0 +1,1 @@
+"""What all subjects of the SQL store share."""

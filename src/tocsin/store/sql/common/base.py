@@ -1,0 +1,108 @@
+"""The base class and transaction decorators of the SQL store.
+
+Each subclass implements one protocol of ``store.port``. The decorators turn a method that takes a
+connection or a ``Transaction`` into an async method that runs in its own transaction.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Coroutine
+from functools import wraps
+from typing import Any, Concatenate, Literal, ParamSpec, Protocol, TypeAlias, TypeVar
+
+from sqlalchemy import Connection
+
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.jobs.cache import JobCache
+
+T = TypeVar("T")
+P = ParamSpec("P")
+S = TypeVar("S", bound="StoreBase")
+
+
+WriteKind: TypeAlias = Literal["user", "engine", "urgent", "lease"]
+"""Decides which queue a write waits in.
+
+Writes of the scheduling ``engine`` must not wait long behind ``user`` writes. Short ``urgent``
+writes and ``lease`` renewals go ahead of all queued writes.
+"""
+
+
+class Database(Protocol):
+    """A database that runs each given function in its own transaction."""
+
+    async def open(self) -> None:
+        """Start the database's threads; connections are opened on demand."""
+
+    async def close(self) -> None:
+        """Finish running work and close all connections; safe to call twice."""
+
+    def ensure_schema(self, conn: Connection) -> None:
+        """Raise ``SchemaMismatch`` unless the database has the current schema."""
+
+    async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
+        """Run a write transaction; ``work`` may be rerun after a conflict."""
+
+    async def read(self, work: Callable[[Connection], T]) -> T:
+        """Run a read-only transaction on a consistent snapshot."""
+
+
+class StoreBase(ABC):
+    """The base class of the SQL store's mixins."""
+
+    def __init__(self, database: Database, statements: Statements, cache: JobCache) -> None:
+        self._db = database
+        self._statements = statements
+        self._cache = cache
+
+    @abstractmethod
+    async def _write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+        """Run a write transaction, including the work that it leaves for its end."""
+
+
+def read_transaction(
+    work: Callable[Concatenate[S, Connection, P], T],
+) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
+    """Wrap a method in a read-only transaction."""
+
+    @wraps(work)
+    async def method(self: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._db.read(lambda conn: work(self, conn, *args, **kwargs))
+
+    return method
+
+
+def write_transaction(
+    work: Callable[Concatenate[S, Transaction, P], T],
+) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
+    """Wrap a method in a write transaction."""
+
+    @wraps(work)
+    async def method(self: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._write(lambda tx: work(self, tx, *args, **kwargs))
+
+    return method
+
+
+def engine_transaction(
+    work: Callable[Concatenate[S, Transaction, P], T],
+) -> Callable[Concatenate[S, P], Coroutine[Any, Any, T]]:
+    """Wrap a method in a write transaction that does not wait behind user writes."""
+
+    @wraps(work)
+    async def method(self: S, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._write(lambda tx: work(self, tx, *args, **kwargs), "engine")
+
+    return method
+
+
+def read_method(
+    query: Callable[Concatenate[Connection, P], T],
+) -> Callable[Concatenate[StoreBase, P], Coroutine[Any, Any, T]]:
+    """Turn a function that takes a connection into a method that runs it in a read transaction."""
+
+    @wraps(query)
+    async def method(self: StoreBase, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._db.read(lambda conn: query(conn, *args, **kwargs))
+
+    return method

@@ -1,0 +1,57 @@
+"""Global key-value metadata, which is stored in the ``facts`` table."""
+
+from sqlalchemy import Connection, bindparam, delete, select, update
+
+from tocsin.store.sql.common.upsert import insert_if_new
+from tocsin.store.sql.tables import facts
+
+# Prebuilt: building these statements takes longer than running them.
+_GET = select(facts.c.value).where(facts.c.name == bindparam("of"))
+_HOLD = _GET.with_for_update()
+_SET = (
+    update(facts)
+    .where(facts.c.name == bindparam("of"), facts.c.value == bindparam("was"))
+    .values(value=bindparam("to"))
+)
+
+
+def get_metadata(conn: Connection, name: str) -> str | None:
+    """Return the value of a metadata key, or ``None`` if unset."""
+    found: str | None = conn.scalar(_GET, {"of": name})
+    return found
+
+
+def set_metadata(conn: Connection, name: str, value: str, *, if_value: str | None) -> bool:
+    """Set a metadata key if it holds ``if_value`` (``None`` if unset); return whether it did."""
+    if if_value is None:
+        return insert_if_new(conn, facts, {"name": name, "value": value})
+    return conn.execute(_SET, {"of": name, "was": if_value, "to": value}).rowcount == 1
+
+
+def lock_metadata(conn: Connection, name: str, default: str) -> str:
+    """Lock a metadata key until commit and return its value; if unset, set it to ``default``."""
+    value = _lock_or_create_key(conn, name, default)
+    return default if value is None else value
+
+
+def swap_metadata(conn: Connection, name: str, value: str) -> str | None:
+    """Set a metadata key, locking it until commit, and return its previous value."""
+    before = _lock_or_create_key(conn, name, value)
+    if before is not None:
+        set_metadata(conn, name, value, if_value=before)
+    return before
+
+
+def write_and_undo(conn: Connection) -> None:
+    """Add and delete a key that nothing else uses, so that the commit has to reach the disk."""
+    name = "trial_write"
+    set_metadata(conn, name, "", if_value=None)
+    conn.execute(delete(facts).where(facts.c.name == name))
+
+
+def _lock_or_create_key(conn: Connection, name: str, default: str) -> str | None:
+    """Lock a metadata key and return its value; if unset, store ``default`` and return ``None``."""
+    value: str | None = conn.scalar(_HOLD, {"of": name})
+    if value is None and not set_metadata(conn, name, default, if_value=None):
+        value = conn.scalar(_HOLD, {"of": name})
+    return value

@@ -1,0 +1,100 @@
+"""A write transaction, with the work that ``outcomes.finish_transaction`` does before the commit.
+
+A function that takes a ``Transaction`` may cause alerts or affect other jobs. One that takes only a
+``Connection`` cannot.
+"""
+
+from dataclasses import dataclass, field
+
+from sqlalchemy import Connection
+
+from tocsin.domain.alerts.policy import FOREVER
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.dependencies.pairing import ParentResult
+from tocsin.domain.execution import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job
+from tocsin.domain.monitors.model import Monitor
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.cache import JobCache
+
+LOCK_ORDER = (
+    "nodes",  # Shared, which blocks revocation.
+    "documents",
+    "watches",
+    "timers",
+    "jobs",
+    "executions",
+    "backfills",
+    "tallies",
+    "job_windows",
+    "success_gaps",
+    "health",
+    "job_deadlines",
+    "counters",
+    "dependencies",  # `lock_dependencies`
+    "last_incident",  # `lock_incidents`
+)
+"""The order in which a transaction may wait for the rows of tables, and for named locks.
+
+Rows of one table are locked in the order of their key. New jobs insert their ``requests`` first and
+then take ``lock_capacity``; triggers insert theirs after ``executions``. Claims lock out of order,
+but skip locked rows. ``tests/support/lock_order.py`` checks the order, and lists the exceptions. If
+a deadlock still occurs, the database aborts one transaction, and it is retried.
+"""
+
+
+@dataclass(slots=True)
+class AlertWork:
+    """The health changes and incident reviews that a transaction must process before it commits."""
+
+    signals: list[Signal] = field(default_factory=list)
+    now: Millis = 0
+    ended: list[Execution] = field(default_factory=list)
+    """The executions whose output may have to be sent to a channel."""
+    reviews: set[str] = field(default_factory=set)
+    """The incidents of subjects that were edited."""
+    sweep_at: Millis = FOREVER
+    """When a full sweep is needed."""
+    wake: bool = False
+    """Whether the engine has something to send, review or pause after the commit."""
+
+
+@dataclass(slots=True)
+class DependencyWork:
+    """The changes of one transaction that links, results and waits must follow."""
+
+    now: Millis = 0
+    new_runs: list[Execution] = field(default_factory=list)
+    results: list[ParentResult] = field(default_factory=list)
+    unscheduled_successes: list[ParentResult] = field(default_factory=list)
+    """The results of parents without a schedule, each of which starts a run of their followers."""
+    children: dict[str, Job] = field(default_factory=dict)
+    """The jobs whose ``after``, ``wait`` or schedule may have changed, by id."""
+    edited: dict[str, Job | Monitor] = field(default_factory=dict)
+    """Renamed, rescheduled or paused jobs and monitors as they were before, by id."""
+    with_new_days: list[str] = field(default_factory=list)
+    """The ids of jobs and monitors whose calendar was edited."""
+    deleted: dict[str, str] = field(default_factory=dict)
+    """The names of deleted jobs and monitors, by id."""
+    due: list[str] = field(default_factory=list)
+    """The ids of waiting executions whose check is due."""
+    stale: list[str] = field(default_factory=list)
+    """The ids of jobs that must follow an earlier edit of a parent."""
+
+
+@dataclass(slots=True)
+class Transaction:
+    """One attempt at a write. A retry after a conflict gets a new one."""
+
+    conn: Connection
+    statements: Statements
+    cache: JobCache
+    alerts: AlertWork = field(default_factory=AlertWork)
+    dependencies: DependencyWork | None = None
+
+    def dependency_work(self, now: Millis) -> DependencyWork:
+        """Return the work for dependencies. Until the first call, their lock is not needed."""
+        work = self.dependencies = self.dependencies or DependencyWork()
+        work.now = max(work.now, now)
+        return work

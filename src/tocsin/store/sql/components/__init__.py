@@ -1,0 +1,1 @@
+"""Problems of Tocsin's own components."""

@@ -1,0 +1,42 @@
+"""The SQL implementation of ``ComponentStore``."""
+
+from sqlalchemy import Connection, delete, select
+from typing_extensions import override
+
+from tocsin.domain.components.tracking import ProblemChanges
+from tocsin.domain.instant import Millis
+from tocsin.store.port.components import ComponentStore, StoredProblems
+from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
+from tocsin.store.sql.alerts.sweep import last_incident_end
+from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.monitoring_tables import component_problems
+from tocsin.store.sql.monitors.rows import PROBLEM
+
+_ALL = select(component_problems, last_incident_end(component_problems.c.id).label("left_at"))
+
+
+class SqlComponents(StoreBase, ComponentStore):
+    """The SQL implementation of ``ComponentStore``."""
+
+    @override
+    @read_transaction
+    def list_problems(self, conn: Connection) -> StoredProblems:
+        rows = conn.execute(_ALL).all()
+        problems = PROBLEM.load_readable(row.data for row in rows)
+        problems.sort(key=lambda one: (one.problem.kind, one.problem.name, one.namespace))
+        return StoredProblems(
+            problems=problems, incident_ends={row.id: row.left_at for row in rows}
+        )
+
+    @override
+    @engine_transaction
+    def change_problems(self, tx: Transaction, changes: ProblemChanges, *, now: Millis) -> None:
+        lock_incidents(tx.conn)
+        for part in sorted_chunks(changes.deleted):
+            tx.conn.execute(delete(component_problems).where(component_problems.c.id.in_(part)))
+        rows = [{"id": one.problem.id, "data": PROBLEM.dump(one)} for one in changes.saved]
+        upsert_rows(tx.conn, component_problems, rows)
+        add_signals(tx, changes.signals, now=now)

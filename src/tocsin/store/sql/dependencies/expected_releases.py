@@ -1,0 +1,39 @@
+"""When scheduled runs that wait for their parents may start. Backfills leave room for them."""
+
+from sqlalchemy import Connection, bindparam, select, text
+
+from tocsin.domain.backfill.pacing import OpenWait, expect_releases
+from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.model import Health
+from tocsin.store.sql.backfills.tables import NO_BACKFILL
+from tocsin.store.sql.dependencies.tables import parent_waits
+from tocsin.store.sql.monitoring_tables import watches
+from tocsin.store.sql.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
+
+_wait, _run = parent_waits.c, executions.c
+_RUN = select(_run.id).where(text(NO_BACKFILL)).limit(1)
+_WAITING_RUN = _RUN.where(_run.id == _wait.execution_id, text(AWAITS_PARENTS))
+_PARENT_RUN = _RUN.where(_run.job_id == _wait.parent_id, text(LIVE), text(PAST_PARENTS))
+_HEALTHY_MONITOR = select(watches.c.monitor_id).where(
+    watches.c.monitor_id == _wait.parent_id,
+    watches.c.health != Health.PAUSED.value,
+    _wait.report_from.is_not(None),
+)
+_WAITS = (
+    select(
+        _wait.execution_id,
+        _wait.job_id,
+        _wait.parent_id,
+        _wait.check_at,
+        _PARENT_RUN.scalar_subquery().is_not(None)
+        | _HEALTHY_MONITOR.scalar_subquery().is_not(None),
+    )
+    .where(_WAITING_RUN.scalar_subquery().is_not(None))
+    .order_by(_wait.check_at)
+    .limit(bindparam("limit"))
+)
+
+
+def load_expected_releases(conn: Connection, now: Millis, limit: int) -> dict[str, Millis]:
+    """Return, by job id, the earliest time at which one of the first ``limit`` waits may end."""
+    return expect_releases([OpenWait(*row) for row in conn.execute(_WAITS, {"limit": limit})], now)

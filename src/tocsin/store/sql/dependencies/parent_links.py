@@ -1,0 +1,243 @@
+"""The links from jobs to their parents."""
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Any
+
+from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, update
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.dependencies.graph import (
+    cycle_error,
+    find_cycle,
+    follow_parents,
+    unknown_parent_error,
+)
+from tocsin.domain.dependencies.pairing import LinkedParent, newest_at_or_before
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.monitors.model import Monitor
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
+from tocsin.store.sql.dependencies.work import has_children
+from tocsin.store.sql.executions.descriptions import load_jobs_by_id
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.monitoring_tables import monitors, watches
+from tocsin.store.sql.monitors.rows import try_decode_monitor
+from tocsin.store.sql.tables import NOT_DELETED, jobs
+
+link = job_parents.c
+
+# Prebuilt: building these statements takes longer than running them.
+_IDS: Any = bindparam("ids", expanding=True)
+_LINKS = select(job_parents).where(link.job_id.in_(_IDS)).order_by(link.job_id, link.position)
+_UNLINK = delete(job_parents).where(link.job_id.in_(_IDS))
+_CHILDREN = (
+    select(link.job_id)
+    .where(link.parent_id == bindparam("of"))
+    .order_by(link.job_id)
+    .limit(bindparam("limit"))
+)
+_STALE = select(link.job_id).where(text(STALE)).order_by(link.stale_since).limit(bindparam("limit"))
+_UPDATE_CHILDREN = update(job_parents).where(link.parent_id == bindparam("of"))
+_MARK_FRESH = update(job_parents).where(link.job_id.in_(_IDS), text(STALE)).values(stale_since=None)
+_MONITORS = (
+    select(monitors, watches.c.reports, watches.c.data)
+    .join_from(monitors, watches, watches.c.monitor_id == monitors.c.id)
+    .where(monitors.c.id.in_(_IDS))
+)
+_ID_BY_NAME = {
+    kind: select(table.c.id).where(
+        table.c.namespace == bindparam("space"), table.c.name == bindparam("name"), *conditions
+    )
+    for kind, table, conditions in (
+        (SubjectKind.JOB, jobs, [text(NOT_DELETED)]),
+        (SubjectKind.MONITOR, monitors, []),
+    )
+}
+_FORGET_RESULTS = delete(parent_results).where(parent_results.c.parent_id == bindparam("of"))
+
+
+def list_child_ids(conn: Connection, parent_id: str, limit: int) -> Sequence[str]:
+    """Return the ids of a job's or monitor's first children."""
+    return conn.scalars(_CHILDREN, {"of": parent_id, "limit": limit}).all()
+
+
+def list_stale_children(conn: Connection, limit: int) -> Sequence[str]:
+    """Return the ids of jobs that have not followed an edit of a parent yet."""
+    return conn.scalars(_STALE, {"limit": limit}).all()
+
+
+class ParentLinks:
+    """Reads and writes links within one transaction. Writing needs ``lock_dependencies``."""
+
+    def __init__(self, conn: Connection, statements: Statements, cache: JobCache) -> None:
+        self._conn = conn
+        self._statements = statements
+        self._cache = cache
+
+    def load_jobs(self, ids: Iterable[str]) -> dict[str, Job]:
+        """Load jobs by id, omitting unreadable ones."""
+        return load_jobs_by_id(self._conn, self._statements, self._cache, ids)
+
+    def load(self, job_ids: Iterable[str]) -> dict[str, list[LinkedParent]]:
+        """Load the parents of jobs, in the order of ``after``. Jobs without any are omitted."""
+        rows = self._load_rows(job_ids)
+        parent_jobs = self.load_jobs(row.parent_id for row in rows if row.kind == SubjectKind.JOB)
+        watched = {
+            one.monitor.id: one
+            for part in sorted_chunks(row.parent_id for row in rows if row.kind != SubjectKind.JOB)
+            for one in map(try_decode_monitor, self._conn.execute(_MONITORS, {"ids": part}))
+            if not isinstance(one, StoreCorrupt)
+        }
+        found: dict[str, list[LinkedParent]] = {}
+        for row in rows:
+            monitor = watched.get(row.parent_id)
+            parent = LinkedParent(
+                kind=SubjectKind(row.kind),
+                id=row.parent_id,
+                subject=parent_jobs.get(row.parent_id) if monitor is None else monitor.monitor,
+                state=None if monitor is None else monitor.state,
+                rescheduled_at=row.rescheduled_at,
+                last_period=row.last_period,
+            )
+            found.setdefault(row.job_id, []).append(parent)
+        return found
+
+    def _load_rows(self, job_ids: Iterable[str]) -> list[Any]:
+        parts = sorted_chunks(job_ids)
+        return [row for part in parts for row in self._conn.execute(_LINKS, {"ids": part})]
+
+    def save(self, children: Collection[Job], now: Millis) -> list[LinkedParent]:
+        """Link jobs to the parents that they name now; return the parents of the new links.
+
+        Raises ``InvalidInput`` for an unknown parent or a cycle.
+        """
+        conn = self._conn
+        before: dict[str, dict[str, Any]] = {job.id: {} for job in children}
+        for row in self._load_rows(before):
+            before[row.job_id][row.parent_id] = row
+        rows = self._build_rows(children, before)
+        for part in sorted_chunks(before):
+            conn.execute(_UNLINK, {"ids": part})
+        if rows:
+            conn.execute(job_parents.insert(), rows)
+        added = [row for row in rows if row["parent_id"] not in before[row["job_id"]]]
+        self._reject_cycles({row["job_id"] for row in added if row["kind"] == SubjectKind.JOB})
+        former = {parent_id for links in before.values() for parent_id in links}
+        for parent_id in sorted(former - {row["parent_id"] for row in rows}):
+            if not has_children(conn, parent_id):
+                conn.execute(_FORGET_RESULTS, {"of": parent_id})
+        parents = self.load(before)
+        # A parent may have been edited since the caller read it.
+        for job in children:
+            if job.id in parents and not _follows(job, parents[job.id]):
+                conn.execute(update(job_parents).filter_by(job_id=job.id).values(stale_since=now))
+        new = {row["parent_id"] for row in added}
+        return [*{one.id: one for own in parents.values() for one in own if one.id in new}.values()]
+
+    def _build_rows(
+        self, children: Collection[Job], before: dict[str, dict[str, Any]]
+    ) -> list[dict[str, Any]]:
+        ids: dict[tuple[SubjectKind, str, str], str | None] = {}
+        rows = []
+        for job in children:
+            old = before[job.id]
+            # Such a job still has the name that its parent had before an edit.
+            stale = {row.position: row for row in old.values() if row.stale_since is not None}
+            for position, entry in enumerate(job.spec.after):
+                key = entry.kind, job.namespace, entry.name
+                if job.status is JobStatus.DELETED:
+                    break
+                if key not in ids:
+                    names = {"space": job.namespace, "name": entry.name}
+                    ids[key] = self._conn.scalar(_ID_BY_NAME[entry.kind], names)
+                parent_id = ids[key]
+                if parent_id is None and position in stale and stale[position].kind == entry.kind:
+                    parent_id = stale[position].parent_id
+                if parent_id is None:
+                    raise unknown_parent_error(position, entry)
+                kept = old.get(parent_id)
+                rows.append(
+                    {
+                        "job_id": job.id,
+                        "parent_id": parent_id,
+                        "kind": entry.kind.value,
+                        "position": position,
+                        "stale_since": None,
+                        "rescheduled_at": kept and kept.rescheduled_at,
+                        "last_period": kept and kept.last_period,
+                    }
+                )
+        return rows
+
+    def _reject_cycles(self, job_ids: Collection[str]) -> None:
+        # Only a job with children can be part of a cycle.
+        suspects = [job_id for job_id in sorted(job_ids) if has_children(self._conn, job_id)]
+        parents: dict[str, list[str]] = {}
+        level = set(suspects)
+        while level:
+            parents.update({job_id: [] for job_id in level})
+            rows = self._load_rows(level)
+            for row in rows:
+                parents[row.job_id].append(row.parent_id)
+            level = {row.parent_id for row in rows} - parents.keys()
+        if any(find_cycle(job_id, parents) for job_id in suspects):
+            raise cycle_error()
+
+    def mark_edited(self, before: Job | Monitor, followed: Collection[str], now: Millis) -> bool:
+        """Update the links to an edited parent; return whether any child has yet to follow it."""
+        conn = self._conn
+        children = list_child_ids(conn, before.id, len(followed) + 1)
+        if not children:
+            return False
+        (parent,) = (one for one in self.load(children[:1])[children[0]] if one.id == before.id)
+        after, old = parent.subject or before, before.spec.schedule
+        if old != after.spec.schedule:
+            edit = {"rescheduled_at": now, "last_period": _last_period(before, parent, now)}
+            conn.execute(_UPDATE_CHILDREN, {"of": before.id, **edit})
+        elif before.name == after.name:
+            return False
+        if set(children).issubset(followed):
+            return False
+        conn.execute(_UPDATE_CHILDREN, {"of": before.id, "stale_since": now})
+        return True
+
+    def mark_followed(self, job_ids: Collection[str]) -> None:
+        """Clear the mark of those jobs whose definitions agree with their parents."""
+        definitions = self.load_jobs(job_ids)
+        fresh = [
+            job_id
+            for job_id, parents in self.load(job_ids).items()
+            if job_id not in definitions or _follows(definitions[job_id], parents)
+        ]
+        for part in sorted_chunks(fresh):
+            self._conn.execute(_MARK_FRESH, {"ids": part})
+
+
+def mark_postponed(conn: Connection, monitor: Monitor, due: Millis, now: Millis) -> None:
+    """Make children need a monitor's result for the period ``due``, or for a later one.
+
+    A run that is postponed again keeps its first due time, for which the children already wait.
+    """
+    schedule, result = monitor.spec.schedule, parent_results.c
+    previous = (schedule and newest_at_or_before(schedule, now)) or 0
+    has_run = exists().where(result.parent_id == link.parent_id, result.period == link.last_period)
+    statement = _UPDATE_CHILDREN.where((func.coalesce(link.last_period, 0) <= previous) | has_run)
+    conn.execute(statement, {"of": monitor.id, "rescheduled_at": now, "last_period": due})
+
+
+def _follows(job: Job, parents: Sequence[LinkedParent]) -> bool:
+    return follow_parents(job.spec, [one.subject for one in parents]) == job.spec
+
+
+def _last_period(before: Job | Monitor, parent: LinkedParent, now: Millis) -> Millis | None:
+    """Return the last time at which a parent was scheduled before its schedule changes now."""
+    schedule = before.spec.schedule
+    try:
+        last = None if schedule is None else newest_at_or_before(schedule, now)
+    except ValueError:  # An unknown time zone.
+        return None
+    was_scheduled = last is not None and last >= (parent.rescheduled_at or before.created_at)
+    return last if was_scheduled else parent.last_period

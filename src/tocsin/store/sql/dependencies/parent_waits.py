@@ -1,0 +1,330 @@
+"""Releasing and ending the executions that wait for their parents.
+
+Such an execution is pending without ``available_at``, so claims do not read it and it costs nothing
+until a row of ``parent_waits`` wakes it. The overlap policy applies when it is released.
+"""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import cache, partial
+from typing import Any
+
+from msgspec.structs import replace
+from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
+
+from tocsin.domain.dependencies.model import Need, ParentWait
+from tocsin.domain.dependencies.pairing import LinkedParent, ParentResult
+from tocsin.domain.dependencies.waits import Decision, Outcome, decide
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, close_execution
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.job import Job, Overlap
+from tocsin.domain.planning import (
+    LiveCounts,
+    apply_overlap_policy,
+    is_replaceable,
+    queue_on_overlap,
+)
+from tocsin.domain.run_context import context_to_text, update_context
+from tocsin.store.port.dependencies import DependencyChanges
+from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.dependencies.parent_links import ParentLinks
+from tocsin.store.sql.dependencies.parent_results import has_report_in_history, has_result
+from tocsin.store.sql.dependencies.tables import parent_waits
+from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.unfinished import lock_unfinished_executions, write_cancellations
+from tocsin.store.sql.monitors.store import load_outages
+from tocsin.store.sql.tables import AWAITS_PARENTS, executions, jobs
+
+CATCH_UP_RECHECK: Millis = 5 * SECOND
+"""How often a deadline is checked again while results may be delayed by an outage."""
+
+MAX_CAUSES = 50
+
+wait = parent_waits.c
+
+# Prebuilt: building these statements takes longer than running them.
+_IDS: Any = bindparam("ids", expanding=True)
+_IS_WAITING = executions.c.id.in_(_IDS), text(AWAITS_PARENTS)
+_TRY_LOCK = select(executions).where(*_IS_WAITING).with_for_update(skip_locked=True)
+_WAITING = select(executions.c.id).where(*_IS_WAITING)
+_TRY_LOCK_JOBS = select(jobs.c.id).where(jobs.c.id.in_(_IDS)).with_for_update(skip_locked=True)
+_UPDATE = update(executions).where(executions.c.id == bindparam("key"))
+_OF_RUNS = wait.execution_id.in_(_IDS)
+_DELETE = delete(parent_waits).where(_OF_RUNS)
+_POSTPONE = update(parent_waits).where(_OF_RUNS).values(check_at=bindparam("at"))
+_REPORTED = select(wait.execution_id, wait.parent_id).where(_OF_RUNS, wait.report_from.is_(None))
+_RUNS = select(wait.execution_id)
+_DUE = _RUNS.where(wait.check_at <= bindparam("now"))
+_FIRST_DUE = _DUE.order_by(wait.check_at).limit(bindparam("limit"))
+_DUE_OF_JOBS = _DUE.where(wait.job_id.in_(_IDS))
+_OF_JOBS = _RUNS.where(wait.job_id.in_(_IDS))
+_OF_PARENTS = _RUNS.where(wait.parent_id.in_(_IDS))
+_WOKEN = _RUNS.where(
+    wait.parent_id == bindparam("of"), or_(wait.period.in_(_IDS), wait.period.is_(None))
+)
+_AWAITED = select(wait.parent_id).where(wait.job_id.in_(_IDS)).distinct().order_by(wait.parent_id)
+
+
+def list_due_waits(conn: Connection, now: Millis, limit: int) -> Sequence[str]:
+    """Return the executions whose check is due, once for each parent that they wait for."""
+    return conn.scalars(_FIRST_DUE, {"now": now, "limit": limit}).all()
+
+
+def find_due_waits_of_jobs(conn: Connection, job_ids: Iterable[str], now: Millis) -> set[str]:
+    """Return the waiting executions of jobs whose check is due."""
+    return _find(conn, _DUE_OF_JOBS, job_ids, now=now)
+
+
+def find_affected_waits(
+    conn: Connection,
+    results: Sequence[ParentResult],
+    job_ids: Iterable[str],
+    parent_ids: Iterable[str],
+) -> set[str]:
+    """Return the executions that wait for results, belong to jobs, or wait for parents."""
+    found = _find(conn, _OF_JOBS, job_ids) | _find(conn, _OF_PARENTS, parent_ids)
+    periods: dict[str, list[Millis]] = {}
+    for one in results:
+        periods.setdefault(one.parent_id, []).append(one.period)
+    for parent_id, own in periods.items():
+        found.update(conn.scalars(_WOKEN, {"of": parent_id, "ids": own}))
+    return found
+
+
+def _find(conn: Connection, query: Any, ids: Iterable[str], **others: object) -> set[str]:
+    parts = sorted_chunks(ids)
+    return {one for part in parts for one in conn.scalars(query, {"ids": part, **others})}
+
+
+class WaitResolver:
+    """Decides about waiting executions within one transaction, and adds them to ``changes``."""
+
+    def __init__(
+        self, tx: Transaction, links: ParentLinks, changes: DependencyChanges, now: Millis
+    ) -> None:
+        self._tx = tx
+        self._conn = tx.conn
+        self._statements = tx.statements
+        self._links = links
+        self._changes = changes
+        self._now = now
+        self._has_caught_up = cache(partial(has_caught_up_after_outage, tx.conn, now))
+        self._outages = cache(partial(load_outages, tx.conn))
+
+    def conclude(self, ids: Collection[str]) -> None:
+        """Release or end those executions whose wait is over.
+
+        Ending one waits for other locks, so this must precede ``lock_dependencies``. Neither
+        decision needs that lock: results only accumulate.
+        """
+        runs, definitions, decisions = self._decide(ids)
+        live = self._lock_jobs_with_overlap(definitions, runs, decisions)
+        changed: list[Execution] = []
+        for run in runs:
+            decision = decisions[run.id]
+            if decision.outcome is Outcome.START:
+                changed += self._release(run, definitions[run.job_id], decision, live, may_end=True)
+            elif decision.outcome is not Outcome.WAIT:
+                changed.append(self._skip(run, decision))
+        self._write(changed)
+        record_outcomes(self._tx, [one for one in changed if not one.live])
+
+    def update(self, ids: Collection[str]) -> None:
+        """Release the executions that can start, and store what wakes the others.
+
+        This needs ``lock_dependencies``, and so leaves to ``conclude`` what would wait for a lock.
+        """
+        conn, now = self._conn, self._now
+        runs, definitions, decisions = self._decide(ids)
+        live = self._lock_jobs_with_overlap(definitions, runs, decisions)
+        locked_by_others = _find(conn, _WAITING, set(ids) - decisions.keys())
+        reported = {
+            (row.execution_id, row.parent_id)
+            for part in sorted_chunks(run.id for run in runs if run.parent_wait)
+            for row in conn.execute(_REPORTED, {"ids": part})
+        }
+        changed: list[Execution] = []
+        rows: list[dict[str, object]] = []
+        for run in runs:
+            decision = decisions[run.id]
+            if decision.outcome is Outcome.START and (
+                released := self._release(run, definitions[run.job_id], decision, live)
+            ):
+                changed += released
+                continue
+            if decision.wait != run.parent_wait:
+                changed.append(_with_wait(run, decision.wait))
+            check_at = decision.check_at if decision.check_at > now else now + CATCH_UP_RECHECK
+            if decision.outcome is not Outcome.WAIT:
+                check_at, self._changes.more = now + 1, True
+            rows += _wait_rows(run, decision.wait.unmet, check_at, reported)
+        self._write(changed)
+        for part in sorted_chunks(set(ids) - locked_by_others):
+            conn.execute(_DELETE, {"ids": part})
+        if rows:
+            conn.execute(parent_waits.insert(), rows)
+        self.postpone(locked_by_others)
+
+    def postpone(self, ids: Collection[str]) -> None:
+        """Leave executions to the next ``check_dependencies``."""
+        for part in sorted_chunks(ids):
+            self._conn.execute(_POSTPONE, {"ids": part, "at": self._now + 1})
+            self._changes.more = True
+
+    def _decide(
+        self, ids: Collection[str]
+    ) -> tuple[list[Execution], dict[str, Job], dict[str, Decision]]:
+        """Lock the executions that still wait, except locked ones, and decide about each."""
+        conn, now = self._conn, self._now
+        rows = [
+            row for part in sorted_chunks(ids) for row in conn.execute(_TRY_LOCK, {"ids": part})
+        ]
+        runs = sorted(filter(None, map(try_decode_execution, rows)), key=lambda run: run.id)
+        definitions = self._links.load_jobs(run.job_id for run in runs)
+        parents = self._links.load(definitions)
+        by_id: dict[str, LinkedParent] = {one.id: one for own in parents.values() for one in own}
+
+        @cache
+        def is_met(need: Need) -> bool:
+            return has_result(conn, need, by_id[need.id])
+
+        @cache
+        def was_met(need: Need) -> bool:
+            return is_met(need) or has_report_in_history(conn, need, by_id[need.id])
+
+        decisions = {}
+        for run in runs:
+            if (job := definitions.get(run.job_id)) is None:  # Unreadable: report it as missed.
+                record = run.parent_wait or ParentWait(since=run.due)
+                decisions[run.id] = Decision(outcome=Outcome.GIVE_UP, wait=record, check_at=now)
+                continue
+            own = parents.get(job.id, ())
+            decisions[run.id] = decide(
+                run,
+                job,
+                own,
+                was_met if run.trigger is TriggerKind.BACKFILL else is_met,
+                now=now,
+                deadlines_apply=self._has_caught_up,
+                outages=self._outages,
+            )
+        return runs, definitions, decisions
+
+    def _lock_jobs_with_overlap(
+        self,
+        definitions: Mapping[str, Job],
+        runs: Sequence[Execution],
+        decisions: Mapping[str, Decision],
+    ) -> dict[str, LiveCounts]:
+        """Count the other runs of jobs that limit overlap. A job that is locked is omitted."""
+        limited = (
+            run.job_id
+            for run in runs
+            if decisions[run.id].outcome is Outcome.START
+            and definitions[run.job_id].spec.execution_overlap is not Overlap.ALLOW
+        )
+        locked = sorted(_find(self._conn, _TRY_LOCK_JOBS, limited))
+        counts = self._statements.count_unfinished(self._conn, locked) if locked else {}
+        return {job_id: counts.get(job_id, LiveCounts()) for job_id in locked}
+
+    def _release(
+        self,
+        run: Execution,
+        job: Job,
+        decision: Decision,
+        live: dict[str, LiveCounts],
+        *,
+        may_end: bool = False,
+    ) -> list[Execution]:
+        """Apply the overlap policy to a run that is due now; return nothing if that must wait."""
+        overlap, now = job.spec.execution_overlap, self._now
+        run = replace(_with_wait(run, decision.wait), reason=None, due=now, available_at=now)
+        if overlap is Overlap.ALLOW:
+            return [run]
+        if (counts := live.get(job.id)) is None:
+            return []
+        admit = apply_overlap_policy if run.trigger is TriggerKind.SCHEDULE else queue_on_overlap
+        admission = admit(overlap, counts)
+        if (admission.state.final or admission.replaces) and not may_end:
+            return []
+        if admission.state.final:
+            return [close_execution(run, admission.state, admission.reason, now)]
+        queued = admission.queued
+        if admission.replaces:
+            queued = self._replace_runs(job.id)
+        if overlap is Overlap.REPLACE:
+            del live[job.id]  # The next of its runs must find this one stored.
+        else:
+            live[job.id] = LiveCounts(
+                running=counts.running + (not queued), queued=counts.queued + queued
+            )
+        return [replace(run, queued=queued)]
+
+    def _replace_runs(self, job_id: str) -> bool:
+        """Cancel a job's runs in favour of a newer one; return whether any has yet to end."""
+        conn = self._conn
+        others = [one for one in lock_unfinished_executions(conn, job_id) if not one.awaits_parents]
+        ended = write_cancellations(
+            conn, filter(is_replaceable, others), Reason.REPLACED, self._now
+        )
+        record_outcomes(self._tx, ended)
+        self._changes.executions += ended
+        return len(ended) < len(others) or any(one.live for one in ended)
+
+    def _skip(self, run: Execution, decision: Decision) -> Execution:
+        record, reason = decision.wait, Reason.NOT_NEEDED
+        if decision.outcome is Outcome.GIVE_UP:
+            record, reason = replace(record, causes=self._trace(record.unmet)), Reason.UPSTREAM
+        return close_execution(_with_wait(run, record), State.SKIPPED, reason, self._now)
+
+    def _trace(self, unmet: Sequence[Need]) -> tuple[str, ...]:
+        """Return the ids of parents, followed by those of what they wait for in turn."""
+        causes = level = [one.id for one in unmet]
+        while level and len(causes) < MAX_CAUSES:
+            awaited = self._conn.scalars(_AWAITED, {"ids": level})
+            level = [one for one in awaited if one not in causes]
+            causes = [*causes, *level]
+        return tuple(causes)
+
+    def _write(self, changed: Sequence[Execution]) -> None:
+        rows = [
+            {
+                "key": one.id,
+                "state": one.state.value,
+                "reason": None if one.reason is None else one.reason.value,
+                "queued": one.queued,
+                "due": one.due,
+                "available_at": one.available_at,
+                "finished_at": one.finished_at,
+                "context": context_to_text(one.context),
+            }
+            for one in changed
+        ]
+        if rows:
+            self._conn.execute(_UPDATE, rows)
+        self._changes.executions += changed
+
+
+def _with_wait(run: Execution, record: ParentWait) -> Execution:
+    return replace(run, context=update_context(run.context, wait=record))
+
+
+def _wait_rows(
+    run: Execution, unmet: Sequence[Need], check_at: Millis, reported: Collection[tuple[str, str]]
+) -> list[dict[str, object]]:
+    row: dict[str, object] = {"execution_id": run.id, "job_id": run.job_id, "check_at": check_at}
+    rows = [
+        row
+        | {
+            "parent_id": need.id,
+            "period": need.period if need.since is None else None,
+            "report_from": None
+            if need.standby or run.trigger is TriggerKind.BACKFILL or (run.id, need.id) in reported
+            else need.since or need.period,
+        }
+        for need in unmet
+    ]
+    # A run that waits only for its check needs a row too.
+    return rows or [row | {"parent_id": run.job_id, "period": 0, "report_from": None}]

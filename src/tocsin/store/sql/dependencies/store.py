@@ -1,0 +1,165 @@
+"""The SQL implementation of ``DependencyStore``, and the last step of related transactions."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from sqlalchemy import Connection, bindparam, select
+from typing_extensions import override
+
+from tocsin.domain.dependencies.graph import plan_follow, used_parent_error
+from tocsin.domain.dependencies.waits import run_after
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.schedule.kinds import OnDemand
+from tocsin.store.port.dependencies import DependencyChanges, DependencyStore
+from tocsin.store.sql.common.base import engine_transaction, read_transaction
+from tocsin.store.sql.common.transaction import DependencyWork, Transaction
+from tocsin.store.sql.dependencies.parent_links import (
+    ParentLinks,
+    list_child_ids,
+    list_stale_children,
+)
+from tocsin.store.sql.dependencies.parent_results import load_earlier_results, save_results
+from tocsin.store.sql.dependencies.parent_waits import (
+    WaitResolver,
+    find_affected_waits,
+    find_due_waits_of_jobs,
+    list_due_waits,
+)
+from tocsin.store.sql.dependencies.tables import job_parents
+from tocsin.store.sql.dependencies.work import (
+    has_children,
+    lock_dependencies,
+)
+from tocsin.store.sql.executions.unfinished import last_planned_fire
+from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
+from tocsin.store.sql.jobs.views import load_job_views
+from tocsin.store.sql.tables import jobs
+
+WAITS_PER_TRANSACTION = 500
+
+EDITS_PER_TRANSACTION = 100
+"""Children that follow an edit in its own transaction, and then in each later one."""
+
+_FOLLOWERS: Any = (
+    select(jobs.c.id)
+    .join_from(job_parents, jobs, jobs.c.id == job_parents.c.job_id)
+    .where(
+        job_parents.c.parent_id == bindparam("of"),
+        job_parents.c.position == 0,
+        jobs.c.kind == OnDemand.name,
+        jobs.c.status == JobStatus.ACTIVE.value,
+    )
+)
+
+
+class SqlDependencies(SqlJobs, DependencyStore):
+    """The SQL implementation of ``DependencyStore``."""
+
+    @override
+    @read_transaction
+    def list_children(self, conn: Connection, parent_id: str, *, limit: int) -> Sequence[Job]:
+        ids = list_child_ids(conn, parent_id, limit)
+        found = ParentLinks(conn, self._statements, self._cache).load_jobs(ids)
+        return [found[one] for one in ids if one in found]
+
+    @override
+    @engine_transaction
+    def check_dependencies(self, tx: Transaction, *, now: Millis) -> bool:
+        due = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
+        stale = list_stale_children(tx.conn, EDITS_PER_TRANSACTION)
+        if due or stale:
+            work = tx.dependency_work(now)
+            work.due += due
+            work.stale += stale
+        return len(due) == WAITS_PER_TRANSACTION or len(stale) == EDITS_PER_TRANSACTION
+
+    def _finish_dependency_work(self, tx: Transaction, work: DependencyWork) -> DependencyChanges:
+        """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
+        conn = tx.conn
+        changes, now = DependencyChanges(), work.now
+        links = ParentLinks(conn, self._statements, self._cache)
+        waits = WaitResolver(tx, links, changes, now)
+        followed = self._follow_edits(tx, links, work, changes)
+        self._start_followers(conn, links, work)
+        # By default a run waits until the next one, whose success must not precede its end.
+        due = {*work.due, *find_due_waits_of_jobs(conn, (one.job_id for one in work.new_runs), now)}
+        if due:
+            waits.conclude(due)
+
+        lock_dependencies(conn)
+        if work.children:
+            work.results += load_earlier_results(conn, links.save(work.children.values(), now))
+        for parent_id, name in work.deleted.items():
+            if has_children(conn, parent_id):
+                raise used_parent_error(name)
+        for before in work.edited.values():
+            changes.more |= links.mark_edited(before, followed, now)
+        if followed:
+            links.mark_followed(followed)
+        save_results(conn, work.results, now)
+        needed = due.union(one.id for one in work.new_runs)
+        children, parents = ([*ids, *work.with_new_days] for ids in (work.children, work.edited))
+        woken = sorted(find_affected_waits(conn, work.results, children, parents) - needed)
+        if needed or woken:
+            waits.update([*needed, *woken[:WAITS_PER_TRANSACTION]])
+            waits.postpone(woken[WAITS_PER_TRANSACTION:])
+        return changes
+
+    def _follow_edits(
+        self, tx: Transaction, links: ParentLinks, work: DependencyWork, changes: DependencyChanges
+    ) -> set[str]:
+        """Pass new names and schedules on to children, and to theirs; return those that agree."""
+        followed: set[str] = set()
+        seen: set[str] = set()
+        children = list(dict.fromkeys(work.stale))
+        while len(followed) < EDITS_PER_TRANSACTION:
+            if children:
+                if self._follow(tx, links, job_id := children.pop(), work.now, changes):
+                    followed.add(job_id)
+            elif parent_id := min(work.edited.keys() - seen, default=None):
+                seen.add(parent_id)
+                children = list(list_child_ids(tx.conn, parent_id, EDITS_PER_TRANSACTION))
+            else:
+                break
+        return followed
+
+    def _follow(
+        self,
+        tx: Transaction,
+        links: ParentLinks,
+        job_id: str,
+        now: Millis,
+        changes: DependencyChanges,
+    ) -> bool:
+        """Update a job from its parents; return ``False`` if somebody else changed it first."""
+        job = links.load_jobs([job_id]).get(job_id)
+        parents = [one.subject for one in links.load([job_id]).get(job_id, ())]
+        if job is None or len(parents) != len(job.spec.after) or not parents:
+            return True
+        (view,) = load_job_views(tx.conn, [job], now)
+        last = last_planned_fire(tx.conn, job_id, until=now + MINUTE)
+        if (change := plan_follow(view, parents, now=now, last_planned=last)) is None:
+            return True
+        ended = self._change_job(
+            tx,
+            change.job,
+            if_version=job.version,
+            if_fire_at=view.next_fire_at,
+            timer=change.timer,
+            limits=NO_STORAGE_LIMITS,
+            closing=change.closing,
+            now=now,
+        )
+        if ended is not None:
+            changes.jobs.append(change)
+            changes.executions += ended
+        return ended is not None
+
+    def _start_followers(self, conn: Connection, links: ParentLinks, work: DependencyWork) -> None:
+        """Create a run of each job that follows a parent without a schedule which has succeeded."""
+        for result in work.unscheduled_successes:
+            followers = links.load_jobs(conn.scalars(_FOLLOWERS, {"of": result.parent_id}).all())
+            runs = [run_after(job, result.period, work.now) for job in followers.values()]
+            existed = self._statements.insert_executions(conn, runs)
+            work.new_runs += [run for run in runs if run.id not in existed]

@@ -1,0 +1,66 @@
+"""The tables of dependencies, following the conventions of ``tables``.
+
+They are written only under the lock of ``dependency_work``.
+"""
+
+from sqlalchemy import BigInteger, Boolean, Column, Index, SmallInteger, Table, Text
+
+from tocsin.store.sql.common.columns import Id, metadata, partial_index
+
+STALE = "stale_since IS NOT NULL"
+UNREPORTED = "report_from IS NOT NULL"
+
+job_parents = Table(
+    "job_parents",
+    metadata,
+    Column("job_id", Id, primary_key=True),
+    Column("parent_id", Id, primary_key=True),
+    Column("kind", Text, nullable=False),
+    # In the job's `after`.
+    Column("position", SmallInteger, nullable=False),
+    # Set while the job's definition lacks the parent's present name or schedule.
+    Column("stale_since", BigInteger),
+    # See `LinkedParent`.
+    Column("rescheduled_at", BigInteger),
+    Column("last_period", BigInteger),
+    sqlite_with_rowid=False,
+)
+Index("job_parents_children", job_parents.c.parent_id, job_parents.c.job_id)
+partial_index("job_parents_stale", job_parents.c.stale_since, where=STALE)
+
+# Apart from executions and reports, so that a parent's newest results outlive their retention.
+parent_results = Table(
+    "parent_results",
+    metadata,
+    Column("parent_id", Id, primary_key=True),
+    Column("period", BigInteger, primary_key=True, autoincrement=False),
+    # False if a monitor's run has only started, or has failed.
+    Column("succeeded", Boolean, nullable=False),
+    Column("at", BigInteger, nullable=False),
+    sqlite_with_rowid=False,
+)
+
+# What wakes a waiting execution: a row for each unmet parent. The rows of an execution that was
+# cancelled are deleted when they next wake it, so no other path has to know of them.
+parent_waits = Table(
+    "parent_waits",
+    metadata,
+    Column("execution_id", Id, primary_key=True),
+    Column("parent_id", Id, primary_key=True),
+    Column("job_id", Id, nullable=False),
+    # Null if results for several periods count.
+    Column("period", BigInteger),
+    Column("check_at", BigInteger, nullable=False),
+    # The job joins the incident of a problem that the parent has from then on. Null once tried.
+    Column("report_from", BigInteger),
+    sqlite_with_rowid=False,
+)
+Index("parent_waits_parent", parent_waits.c.parent_id, parent_waits.c.period)
+Index("parent_waits_job", parent_waits.c.job_id, parent_waits.c.check_at)
+Index("parent_waits_due", parent_waits.c.check_at)
+partial_index(
+    "parent_waits_unreported",
+    parent_waits.c.parent_id,
+    parent_waits.c.report_from,
+    where=UNREPORTED,
+)

@@ -1,0 +1,110 @@
+"""Loading of what a target kind needs to describe an attempt, for alerts and for the API."""
+
+from collections.abc import Iterable, Sequence
+
+from msgspec.structs import replace
+from sqlalchemy import Connection, bindparam, select
+
+from tocsin.domain.alerts.job_signals import describe_signal
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.deferred import Phase, attempt_so_far
+from tocsin.domain.execution import Attempt, Execution
+from tocsin.domain.job import Job
+from tocsin.domain.targets.description import AttemptDescription
+from tocsin.domain.targets.registry import UnknownTarget
+from tocsin.domain.terminal import plain_text
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.ids import id_chunks
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.deferred.rows import load_last_attempts
+from tocsin.store.sql.executions.output import read_output_end
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.tables import executions
+
+EXCERPT_CHUNKS = 3
+"""The chunks of output that an excerpt is taken from, unless progress bars fill them."""
+
+_BY_IDS = select(executions).where(executions.c.id.in_(bindparam("ids", expanding=True)))
+_UNKNOWN = UnknownTarget({})
+"""Describes the attempts of a job that was purged or is unreadable."""
+
+
+def load_jobs_by_id(
+    conn: Connection, statements: Statements, cache: JobCache, ids: Iterable[str]
+) -> dict[str, Job]:
+    """Load the current definitions of jobs, omitting those that are gone or unreadable."""
+    rows = (row for part in id_chunks(ids) for row in statements.load_jobs(conn, part))
+    return cache.decode_rows(rows)
+
+
+class AttemptDescriber:
+    """Describes the attempts of some executions, with one query for their jobs."""
+
+    def __init__(
+        self, conn: Connection, statements: Statements, cache: JobCache, runs: Sequence[Execution]
+    ) -> None:
+        self._conn = conn
+        ids = (one.job_id for one in runs if one.attempts or one.deferred)
+        self._jobs = load_jobs_by_id(conn, statements, cache, ids)
+        self._open = load_last_attempts(conn, (one.id for one in runs if one.deferred))
+
+    def find_attempt(self, execution: Execution, number: int | None = None) -> Attempt | None:
+        """Return an attempt by its number; by default the open one, or else the last."""
+        if number is None and (current := self._open.get(execution.id)):
+            return attempt_so_far(current)
+        return next((one for one in execution.attempts[::-1] if number in {None, one.number}), None)
+
+    def describe(
+        self, execution: Execution, attempt: Attempt, *, with_output: bool
+    ) -> AttemptDescription:
+        """Have the job's kind of target describe an attempt."""
+        job = self._jobs.get(execution.job_id)
+        target, output = _UNKNOWN if job is None else job.spec.target, ""
+        if with_output and target.deferral is not None:
+            output = read_output_end(self._conn, execution.id, attempt.number, EXCERPT_CHUNKS)
+            mostly_redrawn = 2 * len(plain_text(output)) < len(output)
+            if mostly_redrawn or target.interleaves_output:
+                output = read_output_end(self._conn, execution.id, attempt.number, None)
+        described = target.describe(attempt, output)
+        current = self._open.get(execution.id)
+        if current and current.number == attempt.number and current.phase is Phase.WAITING:
+            return replace(described, waiting_for=current.deferral.waits_for)
+        return described
+
+    def describe_latest(
+        self, execution: Execution, *, with_output: bool
+    ) -> AttemptDescription | None:
+        """Describe an execution's open or last attempt, which may be older than its job's edit."""
+        if (attempt := self.find_attempt(execution)) is None:
+            return None
+        described = self.describe(execution, attempt, with_output=with_output)
+        job = self._jobs.get(execution.job_id)
+        # An attempt does not record the host that it called.
+        if job is None or (job.spec.target.host and _may_be_edited(job, execution.job_version)):
+            return replace(described, host=None)
+        return described
+
+
+def _may_be_edited(job: Job, since: int) -> bool:
+    """Whether a job has changed since a version, other than by its current pause."""
+    return job.version != since and not job.version == job.paused_version == since + 1
+
+
+def describe_signals(
+    conn: Connection, statements: Statements, cache: JobCache, signals: Sequence[Signal]
+) -> list[Signal]:
+    """Return the signals, each with the description of the attempt that it is about."""
+    ids = id_chunks(one.execution_id for one in signals if one.execution_id)
+    rows = [row for part in ids for row in conn.execute(_BY_IDS, {"ids": part})]
+    runs = {run.id: run for run in map(try_decode_execution, rows) if run is not None}
+    describer = AttemptDescriber(conn, statements, cache, list(runs.values()))
+
+    def describe(signal: Signal) -> Signal:
+        run = runs.get(signal.execution_id or "")
+        if run is None or (signal.attempt is None and not run.deferred):
+            return signal
+        if (attempt := describer.find_attempt(run, signal.attempt)) is None:
+            return signal
+        return describe_signal(signal, attempt, describer.describe(run, attempt, with_output=True))
+
+    return [describe(one) for one in signals]

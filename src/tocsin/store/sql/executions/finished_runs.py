@@ -1,0 +1,83 @@
+"""Everything that follows from a finished run, in order, and in the transaction that ends it.
+
+``record_outcomes`` is called wherever runs end. ``finish_transaction`` runs before the commit,
+because its locks are the last in ``LOCK_ORDER``. A step that has nothing to do takes no lock.
+"""
+
+from collections.abc import Callable, Sequence
+from collections.abc import Set as AbstractSet
+
+from tocsin.domain.alerts.policy import NO_LIMITS, RunLimits
+from tocsin.domain.execution import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.outcomes import Outcomes
+from tocsin.domain.reliability.counts import JobLookup
+from tocsin.store.port.dependencies import DependencyChanges
+from tocsin.store.sql.alerts.output_messages import queue_output_messages
+from tocsin.store.sql.alerts.signals import (
+    AnyTrouble,
+    find_any_trouble,
+)
+from tocsin.store.sql.alerts.transactions import schedule_reviews, update_incidents
+from tocsin.store.sql.backfills.rows import record_backfill_results
+from tocsin.store.sql.common.rows import decode_execution_counts, dump_json
+from tocsin.store.sql.common.transaction import DependencyWork, Transaction
+from tocsin.store.sql.dependencies.work import note_job_results
+from tocsin.store.sql.executions.since_windows import advance_windows
+from tocsin.store.sql.executions.success_gaps import shorten_gaps
+from tocsin.store.sql.executions.unfinished import last_planned_fire
+from tocsin.store.sql.jobs.health import update_job_health
+from tocsin.store.sql.reliability.journal import append_results
+from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
+
+NO_NODE = ""
+"""The node key for counting executions ended by a user, an edit or a rescue."""
+
+
+def record_outcomes(
+    tx: Transaction,
+    runs: Sequence[Execution],
+    *,
+    node: str = NO_NODE,
+    running: AbstractSet[str] = frozenset(),
+    limits: RunLimits = NO_LIMITS,
+    now: Millis = 0,
+    cached: JobLookup | None = None,
+) -> None:
+    """Store what follows at once from newly finished runs, and note the rest in ``tx``.
+
+    Skipped runs of the jobs in ``running`` raise no missed-run alert. ``limits`` holds the
+    lateness and duration thresholds. Pass ``now`` if the runs may have ended a while ago.
+    ``cached`` looks up jobs in memory, which avoids a database query for them.
+    """
+    conn = tx.conn
+    ended = Outcomes(runs, running, lambda job_id, at: last_planned_fire(conn, job_id, until=at))
+    record_backfill_results(tx, ended.reruns)
+    _add_minute_counts(tx, ended, node)
+    advance_windows(conn, runs)
+    shorten_gaps(conn, runs, now)
+    append_results(conn, tx.statements, runs, cached)
+    trouble = find_any_trouble(conn) if ended.results else AnyTrouble()
+    note_job_results(tx, ended.backfilled + (ended.results if trouble.parents else []), now)
+    update_job_health(tx, ended, trouble, limits, now)
+    tx.alerts.ended += runs
+
+
+def finish_transaction(
+    tx: Transaction, update_children: Callable[[Transaction, DependencyWork], DependencyChanges]
+) -> DependencyChanges | None:
+    """Act on what is noted in ``tx``. Children come first, because their runs may end too."""
+    changes = None if tx.dependencies is None else update_children(tx, tx.dependencies)
+    update_incidents(tx)
+    if tx.alerts.ended:
+        queue_output_messages(tx, tx.alerts.ended)
+    schedule_reviews(tx)
+    return changes
+
+
+def _add_minute_counts(tx: Transaction, ended: Outcomes, node: str) -> None:
+    for (minute, namespace, excused), counts in sorted(ended.counts.items()):
+        counter = namespaced_name(EXCUSED * excused + node, namespace)
+        if (stored := tx.statements.read_minute_counts(tx.conn, minute, counter)) is not None:
+            counts.merge(decode_execution_counts(stored))
+        tx.statements.write_minute_counts(tx.conn, minute, counter, dump_json(counts.to_json()))

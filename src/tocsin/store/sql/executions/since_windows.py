@@ -1,0 +1,90 @@
+"""Storage of the parameters and windows of runs: see ``domain.windows``."""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, bindparam, select, update
+
+from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.run_context import context_to_text
+from tocsin.domain.windows import bind_context, covered_window, first_window_start
+from tocsin.store.port import Claim
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.tables import executions
+from tocsin.store.sql.trigger_tables import job_windows
+
+_covered, _run = job_windows.c.covered_until, executions.c
+
+# Prebuilt: building these statements takes longer than running them.
+_COVERED = select(job_windows).where(job_windows.c.job_id.in_(bindparam("ids", expanding=True)))
+_LAST_SUCCESS = (
+    select(_run.fire_time)
+    .where(
+        _run.job_id == bindparam("job"),
+        _run.id < bindparam("before"),
+        _run.state == State.SUCCEEDED.value,
+        _run.trigger == TriggerKind.SCHEDULE.value,
+    )
+    .order_by(_run.id.desc())
+    .limit(1)
+)
+_SET_CONTEXT = (
+    update(executions).where(_run.id == bindparam("run")).values(context=bindparam("text"))
+)
+_ADVANCE = (
+    update(job_windows)
+    .where(
+        job_windows.c.job_id == bindparam("job"),
+        _covered >= bindparam("since"),
+        _covered < bindparam("until"),
+    )
+    .values(covered_until=bindparam("until"))
+)
+
+
+def bind_claims(conn: Connection, claims: list[Claim]) -> list[Claim]:
+    """Store the parameters and windows of executions that were just claimed, and return them."""
+    windowed = {claim.job.id: claim for claim in claims if claim.job.spec.target.uses_since}
+    if not windowed and not any(claim.job.spec.params for claim in claims):
+        return claims
+    covered = _load_covered(conn, windowed)
+    bound, rows = [], []
+    for claim in claims:
+        run = bind_context(claim.execution, claim.job, covered.get(claim.job.id))
+        bound.append(Claim(execution=run, job=claim.job))
+        if run is not claim.execution:
+            rows.append({"run": run.id, "text": context_to_text(run.context)})
+    if rows:
+        conn.execute(_SET_CONTEXT, rows)
+    return bound
+
+
+def _load_covered(conn: Connection, claims: dict[str, Claim]) -> dict[str, Millis]:
+    """Return how far each job is covered: at first, to its last scheduled success, if any."""
+    covered: dict[str, Millis] = {
+        row.job_id: row.covered_until
+        for ids in sorted_chunks(claims)
+        for row in conn.execute(_COVERED, {"ids": ids})
+    }
+    new = sorted(claims.keys() - covered.keys())
+    for job_id in new:
+        claim = claims[job_id]
+        before = min_id_at_time(claim.execution.fire_time)
+        last = conn.scalar(_LAST_SUCCESS, {"job": job_id, "before": before})
+        covered[job_id] = first_window_start(claim.job) if last is None else last
+    insert_new_rows(
+        conn, job_windows, [{"job_id": one, "covered_until": covered[one]} for one in new]
+    )
+    return covered
+
+
+def advance_windows(conn: Connection, results: Sequence[Execution]) -> None:
+    """Extend the time that each job has covered by the adjoining windows that succeeded."""
+    windows = sorted(
+        (one.job_id, *window)
+        for one in results
+        if one.context is not None and (window := covered_window(one))
+    )
+    if windows:
+        conn.execute(_ADVANCE, [{"job": job, "since": a, "until": b} for job, a, b in windows])

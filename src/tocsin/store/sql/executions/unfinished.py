@@ -1,0 +1,174 @@
+"""Loading, ending and postponing unfinished (pending or claimed) executions."""
+
+from collections.abc import Iterable, Mapping, Sequence
+
+from sqlalchemy import (
+    ColumnElement,
+    Connection,
+    bindparam,
+    func,
+    literal_column,
+    select,
+    text,
+    update,
+)
+
+from tocsin.domain import deferred
+from tocsin.domain.codec import attempts_to_json
+from tocsin.domain.deferred import DeferredRun
+from tocsin.domain.execution import Execution, Reason, State, TriggerKind, close_execution
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.job import Job
+from tocsin.domain.planning import may_skip_fires
+from tocsin.store.sql.alerts.job_deadlines import request_checks
+from tocsin.store.sql.common.ids import is_id, min_id_at_time
+from tocsin.store.sql.common.rows import (
+    READ_JOB_COLUMNS,
+    dump_json,
+    execution_from_row,
+    last_error_kind,
+)
+from tocsin.store.sql.common.statements import DueTimer, Statements
+from tocsin.store.sql.deferred.rows import load_attempt, write_attempt
+from tocsin.store.sql.tables import EFFECTIVE_STATUS, LIVE, executions, jobs, timers
+
+STATUS: ColumnElement[str] = literal_column(EFFECTIVE_STATUS).label("status")
+READ_JOB = tuple(STATUS if name == "status" else jobs.c[name] for name in READ_JOB_COLUMNS)
+
+# Prebuilt: building these statements takes longer than running them.
+_LIVE_OF_JOB = (
+    select(executions)
+    .where(executions.c.job_id == bindparam("job_id"), text(LIVE))
+    .order_by(executions.c.id)
+    .with_for_update()
+)
+_LAST_PLANNED = (
+    select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
+    .where(
+        executions.c.job_id == bindparam("job_id"),
+        executions.c.id < bindparam("before"),
+        executions.c.trigger == TriggerKind.SCHEDULE.value,
+    )
+    .order_by(executions.c.id.desc())
+    .limit(1)
+)
+
+
+def last_planned_fire(
+    conn: Connection, job_id: str, *, until: Millis = MAX_INSTANT
+) -> Millis | None:
+    """Return the latest fire time up to ``until`` that has a scheduled execution."""
+    # Ids sort by fire time, so the newest row is the last planned.
+    if not is_id(job_id):
+        return None
+    found = conn.scalar(_LAST_PLANNED, {"job_id": job_id, "before": min_id_at_time(until + 1)})
+    return None if found is None else min(found, until)
+
+
+def existing_execution_ids(conn: Connection, ids: Sequence[str]) -> set[str]:
+    """Return the execution ``ids`` (at most 1,000) that exist."""
+    return set(conn.scalars(select(executions.c.id).where(executions.c.id.in_(ids))))
+
+
+def lock_unfinished_executions(conn: Connection, job_id: str) -> list[Execution]:
+    """Lock and return a job's unfinished executions, oldest first."""
+    return [execution_from_row(row) for row in conn.execute(_LIVE_OF_JOB, {"job_id": job_id})]
+
+
+def load_planned_fire_times(
+    conn: Connection,
+    statements: Statements,
+    timers: Iterable[tuple[bool, DueTimer]],
+    jobs: Mapping[str, Job],
+    *,
+    now: Millis,
+) -> dict[str, frozenset[Millis]]:
+    """For each job late enough to skip runs, return the fire times that have an execution."""
+    late = {
+        job_id: fire_at
+        for _, (job_id, fire_at, due_at, _, _) in timers
+        if due_at <= now
+        and job_id in jobs
+        and may_skip_fires(jobs[job_id].spec, fire_at, due_at, now)
+    }
+    found: dict[str, list[Millis]] = {}
+    if late:
+        for job_id, fire_time in statements.planned_fires(conn, late, until=now):
+            found.setdefault(job_id, []).append(fire_time)
+    return {job_id: frozenset(fire_times) for job_id, fire_times in found.items()}
+
+
+# --- ending -------------------------------------------------------------------------------------
+
+
+_UPDATE = update(executions).where(executions.c.id == bindparam("key"))
+
+
+def write_execution_states(conn: Connection, changed: Sequence[Execution]) -> None:
+    """Store the new state of already loaded executions, but not their attempts."""
+    rows = [
+        {
+            "key": execution.id,
+            "state": execution.state.value,
+            "reason": None if execution.reason is None else execution.reason.value,
+            "queued": execution.queued,
+            "available_at": execution.available_at,
+            "owner": execution.owner,
+            "finished_at": execution.finished_at,
+        }
+        for execution in changed
+    ]
+    if rows:
+        conn.execute(_UPDATE, rows)
+
+
+def write_attempts(conn: Connection, execution: Execution) -> None:
+    """Update only the attempts of an execution."""
+    conn.execute(
+        update(executions)
+        .where(executions.c.id == execution.id)
+        .values(
+            attempts=dump_json(attempts_to_json(execution.attempts)),
+            attempt_count=len(execution.attempts),
+            error_kind=last_error_kind(execution),
+        )
+    )
+
+
+def write_cancellations(
+    conn: Connection, live: Iterable[Execution], reason: Reason, now: Millis, *, force: bool = False
+) -> list[Execution]:
+    """Cancel locked executions, and return them as stored.
+
+    A deferred execution stays unfinished until its worker confirms, unless ``force`` is set.
+    """
+    cancelled = []
+    for execution in live:
+        number = len(execution.attempts) + 1
+        attempt = load_attempt(conn, execution.id, number) if execution.deferred else None
+        if attempt is None:
+            cancelled.append(close_execution(execution, State.CANCELLED, reason, now))
+            continue
+        run = DeferredRun(attempt=attempt, execution=execution, job=None)
+        run = deferred.cancel(run, reason, now, force=force)
+        write_attempt(conn, run.attempt)
+        write_attempts(conn, run.execution)
+        cancelled.append(run.execution)
+    write_execution_states(conn, cancelled)
+    return cancelled
+
+
+def postpone_unprocessable_work(
+    conn: Connection, job_ids: Sequence[str], execution_ids: Sequence[str], until: Millis
+) -> None:
+    """Postpone timers and pending executions that cannot be processed."""
+    if job_ids:
+        # The sweep would never find them overdue.
+        request_checks(conn, job_ids, until)
+        conn.execute(update(timers).where(timers.c.job_id.in_(job_ids)).values(due_at=until))
+    if execution_ids:
+        conn.execute(
+            update(executions)
+            .where(executions.c.id.in_(execution_ids), executions.c.state == State.PENDING.value)
+            .values(available_at=until)
+        )

@@ -1,0 +1,51 @@
+"""The SQL implementation of ``HookStore``."""
+
+from collections.abc import Sequence
+
+from msgspec.structs import asdict
+from sqlalchemy import Connection, delete, select
+from typing_extensions import override
+
+from tocsin.domain.audit import AuditEntry
+from tocsin.domain.hooks import Hook
+from tocsin.store.port.hooks import HookStore
+from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.trigger_tables import job_hooks
+
+
+class SqlHooks(StoreBase, HookStore):
+    """The SQL implementation of ``HookStore``."""
+
+    @override
+    @read_transaction
+    def get_hook(self, conn: Connection, job_id: str) -> Hook | None:
+        return _load_hook(conn, job_id=job_id)
+
+    @override
+    @read_transaction
+    def find_hook(self, conn: Connection, token_hash: str) -> Hook | None:
+        return _load_hook(conn, token_hash=token_hash)
+
+    @override
+    @write_transaction
+    def put_hook(self, tx: Transaction, hook: Hook, *, audit: Sequence[AuditEntry] = ()) -> None:
+        upsert_rows(tx.conn, job_hooks, [asdict(hook)])
+        write_audit(tx.conn, self._statements, audit)
+
+    @override
+    @write_transaction
+    def delete_hook(
+        self, tx: Transaction, job_id: str, *, audit: Sequence[AuditEntry] = ()
+    ) -> bool:
+        found = tx.conn.execute(delete(job_hooks).filter_by(job_id=job_id)).rowcount == 1
+        if found:
+            write_audit(tx.conn, self._statements, audit)
+        return found
+
+
+def _load_hook(conn: Connection, **key: str) -> Hook | None:
+    row = conn.execute(select(job_hooks).filter_by(**key)).first()
+    return None if row is None else Hook(**row._asdict())

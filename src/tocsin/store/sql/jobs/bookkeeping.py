@@ -1,0 +1,149 @@
+"""Bookkeeping for new and changed jobs: capacity, names, tags, timers and counters."""
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from collections.abc import Set as AbstractSet
+
+from sqlalchemy import Connection, bindparam, delete, select, text
+
+from tocsin.domain.errors import CapacityExceeded, FieldProblem, InvalidInput
+from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.targets.registry import UnknownTarget
+from tocsin.store.port import NewJob, StorageLimits
+from tocsin.store.port.jobs import name_taken_problem
+from tocsin.store.sql.calendars.stale_copies import require_current_calendars
+from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.sql.common.rows import (
+    JOB_COLUMNS,
+    Row,
+    storable_job_tags,
+    timer_row,
+)
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.dependencies.work import note_new_jobs
+from tocsin.store.sql.stats import counters
+from tocsin.store.sql.tables import NOT_DELETED, job_capabilities, jobs
+
+_DELETE_CAPABILITY = delete(job_capabilities).filter_by(job_id=bindparam("job_id"))
+
+SIZE = JOB_COLUMNS.index("size")
+"""The index of the definition size in a job row."""
+
+
+def insert_related_rows(tx: Transaction, new: Sequence[NewJob], rows: Sequence[Row]) -> None:
+    """Store the tags, capabilities, timers and counters of newly inserted jobs."""
+    conn = tx.conn
+    require_current_calendars(conn, ((one.job.namespace, one.job.spec.schedule) for one in new))
+    tags = [(tag, one.job.id) for one in new for tag in storable_job_tags(one.job.spec)]
+    if tags:
+        tx.statements.insert_tags(conn, tags)
+    created = [one.job for one in new]
+    add_required_capabilities(conn, created)
+    note_new_jobs(tx, created)
+    first = [timer_row(one.timer) for one in new if one.timer is not None]
+    if first:
+        tx.statements.insert_timers(conn, first)
+    added = (
+        (one.job.status, row[SIZE], one.job.namespace) for one, row in zip(new, rows, strict=True)
+    )
+    tx.statements.add_to_counters(conn, counters.compute_deltas((), added))
+
+
+def add_required_capabilities(conn: Connection, new: Sequence[Job]) -> None:
+    """Store the node capability that each job's target requires, if any."""
+    rows = [
+        {"job_id": job.id, "capability": capability}
+        for job in new
+        if (capability := job.spec.target.required_capability) is not None
+    ]
+    upsert_rows(conn, job_capabilities, rows)
+
+
+def update_required_capability(conn: Connection, job: Job) -> None:
+    """Update the node capability that a changed job requires, unless its target kind is unknown."""
+    if job.status is JobStatus.DELETED or job.spec.target.required_capability is None:
+        conn.execute(_DELETE_CAPABILITY, {"job_id": job.id})
+    elif not isinstance(job.spec.target, UnknownTarget):
+        add_required_capabilities(conn, [job])
+
+
+def reject_taken_names(conn: Connection, new: Sequence[NewJob]) -> None:
+    """Raise ``InvalidInput`` if a name is taken or repeated in ``new``."""
+    problems = find_name_conflicts(new, find_taken_names(conn, new))
+    if problems:
+        raise InvalidInput(problems)
+
+
+def find_taken_names(conn: Connection, new: Sequence[NewJob]) -> set[tuple[str, str]]:
+    """Return the (namespace, name) pairs that stored jobs already use."""
+    names = [(one.job.namespace, one.job.name) for one in new]
+    taken: set[tuple[str, str]] = set()
+    for start in range(0, len(names), CHUNK):
+        found = conn.execute(
+            select(jobs.c.namespace, jobs.c.name).where(
+                jobs.c.namespace.in_({namespace for namespace, _ in names}),
+                jobs.c.name.in_([name for _, name in names[start : start + CHUNK]]),
+                text(NOT_DELETED),
+            )
+        )
+        taken.update((namespace, name) for namespace, name in found)
+    return taken
+
+
+def find_name_conflicts(
+    new: Sequence[NewJob], taken: AbstractSet[tuple[str, str]]
+) -> list[FieldProblem]:
+    """Return a validation error for each new job whose name is taken or repeated."""
+    problems: list[FieldProblem] = []
+    seen: set[tuple[str, str]] = set()
+    for index, one in enumerate(new):
+        name = (one.job.namespace, one.job.name)
+        if name in taken or name in seen:
+            problems.append(name_taken_problem(one.job, f"jobs.{index}.name"))
+        seen.add(name)
+    return problems
+
+
+NEAR_JOBS = 100_000
+NEAR_BYTES = 400_000_000
+"""Inserts this near a limit are serialized; the margin covers all uncommitted inserts."""
+
+
+def count_by_namespace(new: Iterable[NewJob]) -> Counter[str]:
+    """Count new jobs by namespace."""
+    return Counter(one.job.namespace for one in new)
+
+
+def capacity_error(
+    conn: Connection,
+    statements: Statements,
+    limits: StorageLimits,
+    *,
+    added: Counter[str],
+    growth: int,
+    beside: tuple[Counter[str], int] | None = None,
+) -> CapacityExceeded | None:
+    """Return an error if more jobs, by namespace, and ``growth`` bytes would exceed a limit.
+
+    ``beside`` holds the jobs and bytes that earlier batches in this transaction will add.
+    """
+    jobs = added.total()
+    if not jobs and growth <= 0:
+        return None
+    earlier, earlier_bytes = beside or (Counter(), 0)
+    limited = added.keys() & limits.max_jobs_by_namespace.keys()
+    usage = counters.load_storage_usage(conn)
+    if (
+        limited
+        or usage.jobs + earlier.total() + jobs > limits.max_jobs - NEAR_JOBS
+        or usage.bytes + earlier_bytes + growth > limits.max_bytes - NEAR_BYTES
+    ) and statements.lock_capacity(conn):
+        usage = counters.load_storage_usage(conn)
+    for namespace in sorted(limited):
+        held = usage.by_namespace.get(namespace, 0) + earlier[namespace]
+        if error := limits.find_namespace_excess(namespace, held, jobs=added[namespace]):
+            return error
+    held_jobs, held_bytes = usage.jobs + earlier.total(), usage.bytes + earlier_bytes
+    return limits.find_excess(held_jobs, held_bytes, jobs=jobs, growth=growth)

@@ -1,0 +1,123 @@
+"""A cache of decoded job definitions."""
+
+from collections.abc import Iterable, Sequence
+from threading import Lock
+
+import structlog
+from sqlalchemy import Connection
+
+from tocsin.domain.alerts.policy import NO_LIMITS
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.job import Job
+from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
+from tocsin.store.sql.common.statements import Statements
+
+log = structlog.stdlib.get_logger("tocsin.store")
+
+
+class JobCache:
+    """A bounded, two-generation cache of decoded jobs, validated by version.
+
+    Hits move to the young generation, and evictions come from the old generation. When that is
+    empty, the young one replaces it. A hit costs one dictionary lookup, against three for an LRU
+    list.
+
+    A frequent job evicts nothing until ``frequent_capacity`` is reached. Jobs fire in turn, so a
+    cache that is slightly too small for them has no hits at all.
+
+    Completing a job is the only change that keeps its version, so the status is read from the row.
+    """
+
+    def __init__(self, capacity: int, frequent_capacity: int = 0) -> None:
+        self._capacity = max(1, capacity)
+        self._frequent_capacity = frequent_capacity
+        self._young: dict[str, Job] = {}
+        self._old: dict[str, Job] = {}
+        self.limits = NO_LIMITS
+        """The alert rules' delay and duration limits, refreshed every few seconds."""
+        # Several reader threads may rotate the generations concurrently.
+        self._lock = Lock()
+
+    def put(self, jobs: Iterable[Job]) -> None:
+        """Cache jobs whose transaction has committed."""
+        with self._lock:
+            for job in jobs:
+                self._insert_job(job)
+
+    def peek(self, job_id: str) -> Job | None:
+        """Return a job from the cache, without checking that its version is current."""
+        return self._young.get(job_id) or self._old.get(job_id)
+
+    def clear(self) -> None:
+        """Empty the cache, because the database may have been replaced."""
+        with self._lock:
+            self._young, self._old = {}, {}
+
+    def load(
+        self, conn: Connection, statements: Statements, versions: Sequence[tuple[str, int]]
+    ) -> dict[str, Job]:
+        """Return jobs by id and version, loading cache misses from the database.
+
+        Omits missing jobs, and logs and omits unreadable ones. Completed jobs may appear active.
+        """
+        found: dict[str, Job] = {}
+        missing: list[str] = []
+        with self._lock:
+            for job_id, version in versions:
+                job = self._young.get(job_id)
+                if job is None:
+                    job = self._old.pop(job_id, None)
+                    if job is not None:
+                        self._young[job_id] = job
+                if job is not None and job.version == version:
+                    found[job_id] = job
+                else:
+                    missing.append(job_id)
+        if missing:
+            found.update(self._fetch_jobs(conn, statements, missing))
+        return found
+
+    def decode_row(self, row: Row) -> Job:
+        """Decode a job row, using the cache; raises ``StoreCorrupt`` if it is unreadable."""
+        job_id, version = row[0], row[4]
+        job = self._young.get(job_id) or self._old.get(job_id)
+        return (
+            job_from_row(row)
+            if job is None or job.version != version
+            else job_with_status(job, row[3])
+        )
+
+    def decode_rows(self, rows: Iterable[Row]) -> dict[str, Job]:
+        """Decode ``READ_JOB_COLUMNS`` rows in order, logging and skipping unreadable rows."""
+        found = {}
+        for row in rows:
+            try:
+                found[str(row[0])] = self.decode_row(row)
+            except StoreCorrupt as error:
+                log.error("job.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
+        return found
+
+    def _fetch_jobs(
+        self, conn: Connection, statements: Statements, ids: Sequence[str]
+    ) -> dict[str, Job]:
+        found: dict[str, Job] = {}
+        for start in range(0, len(ids), CHUNK):
+            found.update(self.decode_rows(statements.load_jobs(conn, ids[start : start + CHUNK])))
+        self.put(found.values())
+        return found
+
+    def _insert_job(self, job: Job) -> None:
+        job_id = job.id
+        young = self._young
+        if self._old.pop(job_id, None) is None and job_id not in young:
+            size = len(young) + len(self._old)
+            if size >= self._capacity and not (
+                size < self._frequent_capacity and job.spec.schedule.is_frequent
+            ):
+                if not self._old:
+                    # Reversed, so that the oldest go first: the newest have calls in progress.
+                    self._old, young = dict(reversed(young.items())), {}
+                    self._young = young
+                self._old.popitem()
+        young[job_id] = job

@@ -1,0 +1,122 @@
+"""What finished runs do to the health and deadlines of their jobs."""
+
+from collections.abc import Mapping, Sequence
+
+from sqlalchemy import Connection, select
+
+from tocsin.domain.alerts.job_signals import (
+    failure_signal,
+    late_or_slow_signal,
+    miss_signal,
+    recovery_signal,
+)
+from tocsin.domain.alerts.policy import NO_LIMITS, RunLimits
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.execution import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.outcomes import Outcomes, Streaks
+from tocsin.store.sql.alerts.job_deadlines import add_lost_periods
+from tocsin.store.sql.alerts.recoveries import (
+    end_alerts_of_waits,
+    find_still_overdue,
+    load_failed_periods,
+    settle_lost_periods,
+)
+from tocsin.store.sql.alerts.signals import (
+    AnyTrouble,
+    add_signals,
+    find_alerting_subjects,
+)
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.statements import JobHealth
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.tables import health
+
+
+def update_job_health(
+    tx: Transaction, ended: Outcomes, trouble: AnyTrouble, limits: RunLimits, now: Millis
+) -> None:
+    """Store the jobs' health and deadlines, and signal failures, misses and recoveries."""
+    if ended.results:
+        add_signals(tx, _record_results(tx, ended.results, trouble, limits, now), now=now)
+    # A purge also gives up the fire times that were skipped behind the purged runs.
+    settle_lost_periods(tx.conn, ended.purged, check_again=True)
+    if ended.waited:
+        end_alerts_of_waits(tx, ended.waited)
+    add_lost_periods(tx.conn, ended.lost)
+    add_signals(tx, [miss_signal(ended.missed[job_id]) for job_id in sorted(ended.missed)])
+
+
+def _record_results(
+    tx: Transaction,
+    results: Sequence[Execution],
+    trouble: AnyTrouble,
+    limits: RunLimits,
+    now: Millis,
+) -> list[Signal]:
+    """Update job health, and return alert events for failures, delays and recoveries."""
+    conn = tx.conn
+    failed_periods = load_failed_periods(conn, results) if trouble.failing else {}
+    streaks = Streaks(results, dict(failed_periods))
+    last, failures = streaks.last, streaks.failures
+    for ended, counts in ((streaks.reset_by, {}), (last, failures)):
+        if ended:
+            tx.statements.set_health(conn, _health_rows(ended, counts, streaks.failing_since))
+    behind: set[str] = set()
+    if trouble.deadlines:
+        settle_lost_periods(conn, streaks.reset_by, check_again=False)
+        behind = settle_lost_periods(conn, last, check_again=limits.has_skip_limit)
+    signals = [*streaks.transient]
+    signals += [
+        failure_signal(last[job_id], count=count, since=since)
+        for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
+    ]
+    delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
+    if trouble.down or trouble.deadlines or failed_periods or streaks.transient:
+        # After the writes above, which may have waited for a sweep that opened an incident.
+        succeeded = last.keys() - failures.keys()
+        down = find_alerting_subjects(conn, succeeded)
+        down |= succeeded & {one.id for one in streaks.transient}
+        at = max([now, *(last[job_id].finished_at or 0 for job_id in down)])
+        still_down = down & behind | find_still_overdue(
+            conn, tx.statements, down - behind, at, any_job=limits.has_skip_limit
+        )
+        delayed = {key: one for key, one in delayed.items() if key not in still_down}
+        recovered = sorted(down - still_down - delayed.keys())
+        signals += [recovery_signal(last[job_id]) for job_id in recovered]
+    return [*signals, *delayed.values()]
+
+
+def _late_or_slow_signals(
+    last: Mapping[str, Execution], failures: Mapping[str, int], limits: RunLimits
+) -> dict[str, Signal]:
+    """Return alert events for jobs that succeeded but started late or ran too long."""
+    found = {}
+    for job_id, ended in last.items():
+        if job_id not in failures and (signal := late_or_slow_signal(ended, limits)) is not None:
+            found[job_id] = signal
+    return found
+
+
+def _health_rows(
+    last: Mapping[str, Execution], failures: Mapping[str, int], failing_since: Mapping[str, Millis]
+) -> list[JobHealth]:
+    found = []
+    for job_id in sorted(last):
+        ended = last[job_id]
+        count = failures.get(job_id, 0)
+        since = failing_since[job_id] if count else ended.finished_at or 0
+        found.append((job_id, ended.state._value_, since, count))
+    return found
+
+
+def _load_failure_streaks(
+    conn: Connection, job_ids: Sequence[str]
+) -> dict[str, tuple[Millis, int]]:
+    """Return when each job's consecutive failures began, and how many there are."""
+    query = select(health.c.job_id, health.c.since, health.c.failures)
+    return {
+        row.job_id: (row.since, row.failures)
+        for part in sorted_chunks(job_ids)
+        for row in conn.execute(query.where(health.c.job_id.in_(part)))
+    }

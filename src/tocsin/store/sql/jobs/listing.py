@@ -1,0 +1,153 @@
+"""Paginated job queries."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import Any, TypeAlias
+
+from sqlalchemy import Connection, func, select, text
+
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.execution import State
+from tocsin.domain.job import Job, JobStatus
+from tocsin.store.port import JobQuery, JobSort, JobView, Page, ScheduledJobList
+from tocsin.store.port.jobs import COUNTED_PAGES
+from tocsin.store.sql.common.ids import is_id, sorted_chunks
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.filters import LAST_STATE, JobFilter, build_filter
+from tocsin.store.sql.jobs.scans import JobOrder, JobScan, Position
+from tocsin.store.sql.jobs.views import load_job_views
+from tocsin.store.sql.tables import DELETED, FAILING, NOT_DELETED, health, jobs, timers
+
+_Match: TypeAlias = tuple[Any, ...]
+"""A job's sort key or ``None``, and its id. The last of a page is its cursor."""
+
+_BY_ID = JobOrder(columns=[jobs.c.id], index="sqlite_autoindex_jobs_1")
+_BY_FIRE = JobOrder(columns=[timers.c.fire_at, timers.c.job_id], index="timers_fire")
+_FAILING = JobOrder(columns=[health.c.job_id], index="health_failing", conditions=[text(FAILING)])
+_WITH_RESULT = JobOrder(columns=[health.c.job_id], index=None)
+_RANKS = ((0, State.FAILED, _FAILING), (1, State.SUCCEEDED, _WITH_RESULT))
+"""The sort key of each last result, and the index that has its jobs."""
+
+_IDLE = select(timers.c.fire_at).where(timers.c.job_id == jobs.c.id).scalar_subquery().is_(None)
+
+
+def list_jobs(
+    conn: Connection, statements: Statements, cache: JobCache, query: JobQuery
+) -> Page[JobView]:
+    """Return a page of jobs."""
+    _require_valid_cursor(query)
+    filters = build_filter(conn, query)
+    find = {JobSort.NEXT_FIRE: _find_by_next_fire, JobSort.LAST_RESULT: _find_by_last_result}.get(
+        query.sort, _find_by_column
+    )
+    # One more shows whether a page follows.
+    found = [] if filters is None else find(conn, query, filters, query.limit + 1)
+    page = [job for job, _ in _load_jobs(conn, statements, cache, found[: query.limit])]
+    return Page(
+        items=load_job_views(conn, page, query.now),
+        next=found[query.limit - 1] if len(found) > query.limit else None,
+    )
+
+
+def list_scheduled_jobs(
+    conn: Connection, statements: Statements, cache: JobCache, query: JobQuery
+) -> ScheduledJobList:
+    """List jobs by next fire time, then jobs without a timer, newest first."""
+    filters = build_filter(conn, query)
+    if filters is None:
+        return ScheduledJobList(jobs=[], total=0)
+    size = query.limit
+    found = JobScan(order=_BY_FIRE, filter=filters, descending=False).find(conn, (), size)
+    found += _find_idle(conn, replace(query, descending=True), filters, (), size - len(found))
+    total = len(found)
+    if total == size:
+        counted = select(jobs.c.id).where(*filters.conditions).limit(COUNTED_PAGES * size)
+        total = conn.execute(select(func.count()).select_from(counted.subquery())).scalar_one()
+    return ScheduledJobList(jobs=_load_jobs(conn, statements, cache, found), total=total)
+
+
+def _load_jobs(
+    conn: Connection, statements: Statements, cache: JobCache, matches: Sequence[_Match]
+) -> list[tuple[Job, Any]]:
+    """Return the readable jobs with their sort keys."""
+    parts = sorted_chunks(job_id for _, job_id in matches)
+    found = cache.decode_rows(row for ids in parts for row in statements.load_jobs(conn, ids))
+    return [(found[job_id], key) for key, job_id in matches if job_id in found]
+
+
+def _find_by_column(
+    conn: Connection, query: JobQuery, filters: JobFilter, size: int
+) -> list[_Match]:
+    found: list[_Match] = []
+    for order in _column_orders(query):
+        scan = JobScan(order=order, filter=filters, descending=query.descending)
+        found += scan.find(conn, query.cursor or (), size)
+    return sorted(found, reverse=query.descending)
+
+
+def _column_orders(query: JobQuery) -> Iterator[JobOrder]:
+    """Yield the indexes that together have a namespace's jobs in the query's order."""
+    columns, inside = [jobs.c[query.sort.value], jobs.c.id], jobs.c.namespace == query.namespace
+    if query.sort is not JobSort.NAME:
+        index = "jobs_created" if query.sort is JobSort.CREATED else "jobs_updated"
+        yield JobOrder(columns=columns, index=index, conditions=[inside])
+        return
+    if set(query.statuses) != {JobStatus.DELETED}:
+        existing = [inside, text(NOT_DELETED)]
+        yield JobOrder(columns=columns, index="jobs_name", conditions=existing, is_unique=True)
+    if JobStatus.DELETED in query.statuses:
+        deleted = [inside, text(DELETED)]
+        yield JobOrder(columns=columns, index="jobs_deleted_name", conditions=deleted)
+
+
+def _find_by_next_fire(
+    conn: Connection, query: JobQuery, filters: JobFilter, size: int
+) -> list[_Match]:
+    """Find jobs by next fire time, then jobs without a timer."""
+    if query.cursor and query.cursor[0] is None:
+        return _find_idle(conn, query, filters, query.cursor[1:], size)
+    scan = JobScan(order=_BY_FIRE, filter=filters, descending=query.descending)
+    found = scan.find(conn, query.cursor or (), size)
+    return found + _find_idle(conn, query, filters, (), size - len(found))
+
+
+def _find_idle(
+    conn: Connection, query: JobQuery, filters: JobFilter, after: Position, size: int
+) -> list[_Match]:
+    scan = JobScan(order=_BY_ID, filter=filters.narrow(_IDLE), descending=query.descending)
+    return [(None, job_id) for (job_id,) in scan.find(conn, after, size)]
+
+
+def _find_by_last_result(
+    conn: Connection, query: JobQuery, filters: JobFilter, size: int
+) -> list[_Match]:
+    """Find failing jobs, then successful jobs, then jobs that never ran.
+
+    Descending order swaps the first two.
+    """
+    found: list[_Match] = []
+    cursor = query.cursor or ()
+    for rank, state, order in [*_RANKS[:: -1 if query.descending else 1], (None, None, _BY_ID)]:
+        if cursor and cursor[0] != rank:
+            continue
+        if query.last_state in {None, state}:
+            group = filters.narrow(LAST_STATE.is_not_distinct_from(state and state.value))
+            scan = JobScan(order=order, filter=group, descending=query.descending)
+            found += [(rank, one) for (one,) in scan.find(conn, cursor[1:], size - len(found))]
+        cursor = ()
+    return found
+
+
+def _require_valid_cursor(query: JobQuery) -> None:
+    match query.sort, query.cursor:
+        case _, None:
+            return
+        case (
+            (JobSort.NAME, (str(), str(job_id)))
+            | (JobSort.CREATED | JobSort.UPDATED, (int(), str(job_id)))
+            | (JobSort.NEXT_FIRE, (int() | None, str(job_id)))
+            | (JobSort.LAST_RESULT, (0 | 1 | None, str(job_id)))
+        ) if is_id(job_id):
+            return
+    raise InvalidInput.of("cursor", "does not belong to this list; start again without it")

@@ -1,0 +1,87 @@
+"""Job views: jobs with their next fire, last execution and health."""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, bindparam, or_, select, text
+
+from tocsin.domain.execution import Execution, TriggerKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.job import Job, JobStatus
+from tocsin.store.port import JobView
+from tocsin.store.sql.backfills.tables import NO_BACKFILL
+from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.rows import execution_from_row
+from tocsin.store.sql.executions.unfinished import last_planned_fire
+from tocsin.store.sql.tables import FAILING, LIVE, executions, health, jobs, timers
+
+_IDLE = (JobStatus.COMPLETED, JobStatus.PAUSED)
+
+_FIRES = select(timers.c.job_id, timers.c.fire_at).where(
+    timers.c.job_id.in_(bindparam("ids", expanding=True))
+)
+_newest = executions.alias("newest")
+_NEWEST = select(
+    select(_newest.c.id)
+    .where(_newest.c.job_id == jobs.c.id, _newest.c.id < bindparam("before"))
+    .order_by(_newest.c.id.desc())
+    .limit(1)
+    .scalar_subquery()
+).where(jobs.c.id.in_(bindparam("ids", expanding=True)))
+# A separate statement: as a join, PostgreSQL may scan all executions.
+_BY_IDS = select(executions).where(executions.c.id.in_(bindparam("ids", expanding=True)))
+_NEWEST_CURRENT = (
+    select(executions)
+    .where(
+        executions.c.job_id == bindparam("of"),
+        executions.c.id < bindparam("before"),
+        or_(text(NO_BACKFILL), executions.c.original_fire_time >= bindparam("period")),
+    )
+    .order_by(executions.c.id.desc())
+    .limit(1)
+)
+_FAILING = select(health.c.job_id, health.c.since, health.c.failures).where(
+    health.c.job_id.in_(bindparam("ids", expanding=True)), text(FAILING)
+)
+_UNFINISHED = (
+    select(executions.c.job_id, executions.c.trigger)
+    .where(executions.c.job_id.in_(bindparam("ids", expanding=True)), text(LIVE))
+    .distinct()
+)
+
+
+def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[JobView]:
+    """Load the next fire, last execution and health of each job."""
+    if not found:
+        return []
+    ids = [job.id for job in found]
+    fires = {row.job_id: row.fire_at for row in conn.execute(_FIRES, {"ids": ids})}
+    newest = conn.scalars(_NEWEST, {"ids": ids, "before": min_id_at_time(now + 1)})
+    rows = conn.execute(_BY_IDS, {"ids": [one for one in newest if one is not None]})
+    last = {row.job_id: _skip_older_periods(conn, execution_from_row(row), now) for row in rows}
+    failing = {row.job_id: row for row in conn.execute(_FAILING, {"ids": ids})}
+    unfinished: dict[str, set[TriggerKind]] = {}
+    if idle := [job.id for job in found if job.status in _IDLE]:
+        for job_id, trigger in conn.execute(_UNFINISHED, {"ids": idle}):
+            unfinished.setdefault(job_id, set()).add(TriggerKind(trigger))
+    return [
+        JobView(
+            job=job,
+            next_fire_at=fires.get(job.id),
+            last_execution=last.get(job.id),
+            failing_since=failing[job.id].since if job.id in failing else None,
+            # A job whose failures were not counted yet has failed at least once.
+            failures=max(1, failing[job.id].failures) if job.id in failing else 0,
+            unfinished=frozenset(unfinished.get(job.id, ())),
+        )
+        for job in found
+    ]
+
+
+def _skip_older_periods(conn: Connection, newest: Execution, now: Millis) -> Execution:
+    """Pass over backfill runs for earlier periods, which say nothing about the job's state now."""
+    if newest.trigger is not TriggerKind.BACKFILL:
+        return newest
+    period = last_planned_fire(conn, newest.job_id, until=now) or now
+    bounds = {"of": newest.job_id, "before": min_id_at_time(now + 1), "period": period}
+    row = conn.execute(_NEWEST_CURRENT, bounds).first()
+    return newest if row is None else execution_from_row(row)

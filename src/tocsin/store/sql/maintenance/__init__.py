@@ -1,0 +1,1 @@
+"""Retention, and the search for maintenance work."""

@@ -1,0 +1,108 @@
+"""The single query that an idle node uses to poll for maintenance work."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from sqlalchemy import (
+    Column,
+    Connection,
+    Select,
+    bindparam,
+    exists,
+    func,
+    literal_column,
+    select,
+    text,
+)
+
+from tocsin.domain.instant import Millis
+from tocsin.store.port.documents import DocumentKind
+from tocsin.store.port.maintenance import PendingWork
+from tocsin.store.sql.alerts.signals import FULL_SWEEP_AT
+from tocsin.store.sql.backfills.tables import RUNNING, backfills
+from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_waits
+from tocsin.store.sql.monitoring_tables import (
+    CHECK_SCHEDULED,
+    HAS_WORK,
+    channel_states,
+    documents,
+    incidents,
+    signals,
+    watches,
+)
+from tocsin.store.sql.tables import CLAIMED, TIMED_PAUSE, executions, facts, jobs, nodes, secrets
+
+
+def _select_minimum(column: Column[Any], condition: str) -> Select[Any]:
+    # With a bound LIMIT parameter, PostgreSQL would replan each time.
+    return select(column).where(text(condition)).order_by(column).limit(literal_column("1"))
+
+
+_OWNER = _select_minimum(executions.c.owner, f"{CLAIMED} AND owner IS NOT NULL")
+_NEXT_OWNER = _OWNER.where(executions.c.owner > bindparam("after"))
+_LIVING = select(nodes.c.incarnation)
+
+NEXT_DUE = _select_minimum(channel_states.c.due_at, HAS_WORK)
+NEXT_ALARM = select(
+    select(func.min(signals.c.at)).scalar_subquery(),
+    _select_minimum(incidents.c.look_at, CHECK_SCHEDULED).scalar_subquery(),
+)
+_ALL = NEXT_ALARM.add_columns(
+    _select_minimum(watches.c.look_at, CHECK_SCHEDULED).scalar_subquery(),
+    NEXT_DUE.scalar_subquery(),
+    select(func.min(nodes.c.lease_until)).scalar_subquery(),
+    _OWNER.scalar_subquery(),
+    select(func.sum(documents.c.updated_at + documents.c.version)).scalar_subquery(),
+    select(func.sum(secrets.c.updated_at + secrets.c.version)).scalar_subquery(),
+    exists().where(documents.c.kind == DocumentKind.BOARD.value),
+    select(facts.c.value).where(facts.c.name == bindparam("key")).scalar_subquery(),
+    _select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
+    select(facts.c.value).where(facts.c.name == FULL_SWEEP_AT).scalar_subquery().label("sweep"),
+    _select_minimum(jobs.c.paused_until, TIMED_PAUSE).scalar_subquery().label("resume"),
+    select(func.min(parent_waits.c.check_at)).scalar_subquery().label("wait"),
+    _select_minimum(job_parents.c.stale_since, STALE).scalar_subquery().label("stale"),
+    _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
+)
+
+
+def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork:
+    """Return the next due time of each maintenance task, and the value of the metadata ``key``."""
+    found = conn.execute(_ALL, {"key": key}).one()
+    (
+        signal,
+        alerts_at,
+        monitors_at,
+        outbox_at,
+        lease_end_at,
+        owner,
+        doc_sum,
+        secret_sum,
+        boards,
+        value,
+    ) = found[:10]
+    return PendingWork(
+        monitors_at=monitors_at,
+        alerts_at=alerts_at if signal is None else now,
+        outbox_at=outbox_at,
+        sweep_at=None if found.sweep is None else int(found.sweep),
+        deferred_at=found.deferred,
+        dependencies_at=found.wait if found.stale is None else now,
+        resume_at=found.resume,
+        backfill_at=found.backfill,
+        lease_end_at=lease_end_at,
+        orphans=owner is not None
+        and not set(conn.scalars(_LIVING)).issuperset(list_claim_owners(conn)),
+        documents=int(doc_sum or 0),
+        secrets=int(secret_sum or 0),
+        boards=bool(boards),
+        metadata=value,
+    )
+
+
+def list_claim_owners(conn: Connection) -> Iterator[str]:
+    """Yield the id of each node process that currently owns at least one execution."""
+    owner = conn.scalar(_OWNER)
+    while owner is not None:
+        yield owner
+        owner = conn.scalar(_NEXT_OWNER, {"after": owner})

@@ -1,0 +1,27 @@
+"""The tables that record where single jobs have no successes, or no longer have them."""
+
+from sqlalchemy import BigInteger, Column, Table
+
+from tocsin.store.sql.common.columns import Id, metadata
+
+# Only for jobs whose history does not follow the server's retention. Written under its lock.
+history_marks = Table(
+    "history_marks",
+    metadata,
+    Column("job_id", Id, primary_key=True),
+    # No success with this fire time or a later one was deleted.
+    Column("successes_since", BigInteger, nullable=False),
+    # The last execution that the retention of successes has examined.
+    Column("examined_id", Id, nullable=False),
+    sqlite_with_rowid=False,
+)
+
+# No execution of the job between these two ids has succeeded: see success_gaps.py.
+success_gaps = Table(
+    "success_gaps",
+    metadata,
+    Column("job_id", Id, primary_key=True),
+    Column("after_id", Id, nullable=False),
+    Column("before_id", Id, nullable=False),
+    sqlite_with_rowid=False,
+)

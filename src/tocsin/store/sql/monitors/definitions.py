@@ -1,0 +1,41 @@
+"""Inserting and updating monitor definitions."""
+
+from sqlalchemy import Connection, delete, select, update
+from sqlalchemy.exc import IntegrityError
+
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.monitors.model import Monitor
+from tocsin.store.port.monitors import monitor_taken_error
+from tocsin.store.sql.common.rows import sanitize_text
+from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.monitoring_tables import monitor_tags, monitors
+from tocsin.store.sql.monitors.rows import monitor_row
+
+
+def write_monitor(conn: Connection, monitor: Monitor, *, new: bool) -> None:
+    """Store a monitor and its tags; raises ``InvalidInput`` on a uniqueness conflict."""
+    row = monitor_row(monitor)
+    same = monitors.c.id == monitor.id
+    try:
+        with conn.begin_nested():
+            if new:
+                conn.execute(monitors.insert(), row)
+            else:
+                conn.execute(update(monitors).where(same).values(row))
+    except IntegrityError as error:
+        raise _conflict_error(conn, monitor) from error
+    if not new:
+        conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor.id))
+    tags = [{"tag": sanitize_text(tag), "monitor_id": monitor.id} for tag in monitor.spec.tags]
+    insert_new_rows(conn, monitor_tags, tags)
+
+
+def _conflict_error(conn: Connection, monitor: Monitor) -> InvalidInput:
+    named = (monitors.c.namespace == monitor.namespace, monitors.c.name == monitor.name)
+    other = monitors.c.id != monitor.id
+    if conn.execute(select(monitors.c.id).where(*named, other)).first() is not None:
+        return monitor_taken_error(monitor, "name")
+    pinged = monitors.c.ping_id == monitor.ping_id
+    if conn.execute(select(monitors.c.id).where(pinged, other)).first() is not None:
+        return monitor_taken_error(monitor, "ping_id")
+    return monitor_taken_error(monitor, "scheduler_id")

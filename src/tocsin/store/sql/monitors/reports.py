@@ -1,0 +1,139 @@
+"""Monitor history: reports, their bodies and health transitions."""
+
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from hashlib import blake2b
+from typing import Any
+
+from sqlalchemy import Connection, Table, delete, select
+
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.monitors.model import REPORTS_KEPT
+from tocsin.domain.monitors.state import Report, Transition
+from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.monitoring_tables import report_bodies, reports, transitions
+from tocsin.store.sql.monitors.report_statements import ReportStatements
+from tocsin.store.sql.monitors.rows import TRANSITION, report_from_row, report_row
+
+
+def add_reports(
+    conn: Connection,
+    statements: ReportStatements,
+    new: Sequence[tuple[str, Report]],
+    counts: Mapping[str, int],
+) -> dict[str, int]:
+    """Store monitor reports, and return ``counts`` increased by each monitor's new reports."""
+    if not new:
+        return {}
+    statements.insert_reports(conn, [report_row(of, one) for of, one in new])
+    bodies = [
+        {"monitor_id": monitor_id, "id": report.id, "body": report.body}
+        for monitor_id, report in new
+        if report.body
+    ]
+    if bodies:
+        conn.execute(report_bodies.insert(), bodies)
+    added = Counter(monitor_id for monitor_id, _ in new)
+    return {key: counts[key] + more for key, more in added.items()}
+
+
+def has_report(conn: Connection, monitor_id: str, report_id: str) -> bool:
+    """Whether a report is in a monitor's history."""
+    found = select(reports.c.id).filter_by(monitor_id=monitor_id, id=report_id)
+    return conn.scalar(found) is not None
+
+
+def trim_history(
+    conn: Connection, monitor_id: str, before: int, total: int, limit: int | None
+) -> None:
+    """Keep only a monitor's newest ``limit`` reports; runs every ``limit / 10`` new reports."""
+    limit = limit or REPORTS_KEPT
+    interval = limit // 10 or 1
+    if total <= limit or total // interval == before // interval:
+        return
+    for table, keep in ((reports, limit), (transitions, max(limit, REPORTS_KEPT))):
+        newest = select(table.c.id).where(table.c.monitor_id == monitor_id)
+        last = conn.scalar(newest.order_by(table.c.id.desc()).offset(keep).limit(1))
+        if last is not None:
+            for part in (table, report_bodies) if table is reports else (table,):
+                conn.execute(delete(part).where(part.c.monitor_id == monitor_id, part.c.id <= last))
+
+
+def add_transitions(conn: Connection, new: Sequence[tuple[str, Transition]]) -> None:
+    """Append health transitions to the monitors' history."""
+    rows = []
+    for number, (monitor_id, change) in enumerate(new):
+        data = TRANSITION.dump(change)
+        row_id = _transition_id(change, number, data)
+        rows.append({"monitor_id": monitor_id, "id": row_id, "data": data})
+    insert_new_rows(conn, transitions, rows)
+
+
+def list_reports(
+    conn: Connection, monitor_id: str, *, limit: int = 100, before: str | None = None
+) -> list[Report]:
+    """List the newest reports, without their bodies."""
+    return [report_from_row(row) for row in _newest_rows(conn, reports, monitor_id, limit, before)]
+
+
+def list_transitions(
+    conn: Connection, monitor_id: str, *, limit: int = 100, before: str | None = None
+) -> list[tuple[str, Transition]]:
+    """List the newest health transitions with their ids."""
+    rows = _newest_rows(conn, transitions, monitor_id, limit, before)
+    return [(row.id, TRANSITION.load(row.data)) for row in rows]
+
+
+def load_report_body(conn: Connection, monitor_id: str, report_id: str) -> bytes | None:
+    """Return a report's body, if any."""
+    if not is_id(monitor_id) or not is_id(report_id):
+        return None
+    body = conn.scalar(select(report_bodies.c.body).filter_by(monitor_id=monitor_id, id=report_id))
+    return None if body is None else bytes(body)
+
+
+def delete_monitor_history(conn: Connection, monitor_id: str) -> None:
+    """Delete the history of a monitor."""
+    for table in _HISTORY:
+        conn.execute(delete(table).where(table.c.monitor_id == monitor_id))
+
+
+def delete_history_before(conn: Connection, monitor_ids: Sequence[str], before: Millis) -> None:
+    """Delete monitor history older than ``before``."""
+    for part in sorted_chunks(monitor_ids):
+        for table in _HISTORY:
+            old = table.c.id < min_id_at_time(before)
+            conn.execute(delete(table).where(table.c.monitor_id.in_(part), old))
+
+
+def delete_future_transitions(conn: Connection, monitor_ids: Sequence[str], now: Millis) -> None:
+    """Delete future-dated health transitions after the clock was set back."""
+    ahead = (
+        transitions.c.monitor_id.in_(monitor_ids),
+        transitions.c.id > min_id_at_time(now + SECOND),
+    )
+    conn.execute(delete(transitions).where(*ahead))
+
+
+_HISTORY = (reports, report_bodies, transitions)
+
+
+def _newest_rows(
+    conn: Connection, table: Table, monitor_id: str, limit: int, before: str | None
+) -> Sequence[Any]:
+    if not is_id(monitor_id):
+        return []
+    page = select(table).where(table.c.monitor_id == monitor_id)
+    if before is not None:
+        if not is_id(before):
+            return []
+        page = page.where(table.c.id < before)
+    return conn.execute(page.order_by(table.c.id.desc()).limit(limit)).all()
+
+
+def _transition_id(change: Transition, number: int, data: str) -> str:
+    """Build a deterministic id that sorts by time, then by order within the transaction."""
+    start = min_id_at_time(change.at)
+    digest = blake2b(data.encode(), digest_size=6).hexdigest()
+    return f"{start[:14]}8{number & 0xFFF:03x}-8000-{digest}"

@@ -1,0 +1,214 @@
+"""Row conversion for monitors and alerts.
+
+Internal state is stored as JSON by field name, omitting defaults. New fields need a default, and
+renaming a field needs a migration.
+"""
+
+import json
+from collections.abc import Iterable
+from functools import cached_property, lru_cache
+from operator import attrgetter
+from typing import Any, Generic, TypeVar
+
+import msgspec
+import structlog
+from pydantic import TypeAdapter, ValidationError
+from pydantic_core import PydanticSerializationError
+
+from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.alerts.state import IncidentState
+from tocsin.domain.components.tracking import OpenProblem
+from tocsin.domain.duration import parse_duration
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_text
+from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec
+from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Transition
+from tocsin.domain.schedule.zones import zone_offsets
+from tocsin.store.port.alerts import Delivery
+from tocsin.store.port.monitors import MonitorWithState
+from tocsin.store.sql.common.rows import fold_case, load_json, sanitize_text
+
+log = structlog.stdlib.get_logger("tocsin.store")
+
+T = TypeVar("T")
+
+
+class Codec(Generic[T]):
+    """A JSON codec for a dataclass."""
+
+    def __init__(self, kind: type[T]) -> None:
+        self._kind = kind
+        self._name = kind.__name__
+
+    @cached_property
+    def _adapter(self) -> TypeAdapter[T]:
+        return TypeAdapter(self._kind)
+
+    def dump(self, value: T) -> str:
+        """Encode a value as JSON, replacing lone surrogates."""
+        try:
+            return self._adapter.dump_json(value, exclude_defaults=True).decode()
+        except PydanticSerializationError:
+            plain = self._adapter.dump_python(value, exclude_defaults=True)
+            return _dump_json_without_surrogates(plain)
+
+    def load(self, text: str) -> T:
+        """Decode JSON; raises ``StoreCorrupt`` if it is invalid."""
+        try:
+            return self._adapter.validate_json(text)
+        except (ValidationError, ValueError) as error:
+            raise StoreCorrupt(f"a stored {self._name} cannot be read: {error}") from error
+
+    def try_load(self, text: str) -> T | None:
+        """Decode JSON, or log the error and return ``None``."""
+        try:
+            return self.load(text)
+        except StoreCorrupt as error:
+            log.error("row.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
+            return None
+
+    def load_readable(self, texts: Iterable[str]) -> list[T]:
+        """Decode JSON texts, logging and skipping unreadable ones."""
+        return [one for one in map(self.try_load, texts) if one is not None]
+
+
+class StructCodec(Codec[T]):
+    """A faster JSON codec for msgspec structs, used for every report."""
+
+    def __init__(self, kind: type[T]) -> None:
+        self._decode = msgspec.json.Decoder(kind).decode
+        self._name = kind.__name__
+
+    def dump(self, value: T) -> str:
+        """Encode a value as JSON, replacing lone surrogates."""
+        try:
+            return msgspec.json.encode(value).decode()
+        except UnicodeEncodeError:
+            return _dump_json_without_surrogates(msgspec.to_builtins(value))
+
+    def load(self, text: str) -> T:
+        """Decode JSON; raises ``StoreCorrupt`` if it is invalid."""
+        try:
+            return self._decode(text)
+        except (msgspec.DecodeError, UnicodeError, TypeError) as error:
+            raise StoreCorrupt(f"a stored {self._name} cannot be read: {error}") from error
+
+
+def _dump_json_without_surrogates(plain: object) -> str:
+    return json.dumps(plain, ensure_ascii=False).encode("utf-8", "replace").decode()
+
+
+class _ReportData(msgspec.Struct, omit_defaults=True, rename={"client_time": "told_at"}):
+    """The fields of a monitor report that are stored as JSON instead of in their own columns."""
+
+    client_time: int | None = None
+    run: str = ""
+    exit_status: int | None = None
+    duration: int | None = None
+    error: str | None = None
+    details: str | None = None
+    source: str | None = None
+    ignored: bool = False
+
+
+_REPORT = StructCodec(_ReportData)
+_data_of = attrgetter(*_ReportData.__struct_fields__)
+_ORIGINS = {one.value: one for one in MonitorOrigin}
+
+MONITOR_STATE = StructCodec(MonitorState)
+TRANSITION = Codec(Transition)
+SIGNAL = Codec(Signal)
+INCIDENT = StructCodec(IncidentState)
+PROBLEM = StructCodec(OpenProblem)
+SUBJECT = Codec(Subject)
+DELIVERY = StructCodec(Delivery)
+
+
+def report_row(monitor_id: str, report: Report) -> tuple[Any, ...]:
+    """Encode a ``reports`` row."""
+    data = _REPORT.dump(_ReportData(*_data_of(report)))
+    return monitor_id, report.id, report.at, report.status._value_, len(report.body or b""), data
+
+
+def report_from_row(row: Any) -> Report:
+    """Decode a ``reports`` row, without the body."""
+    data = msgspec.structs.asdict(_REPORT.load(row.data))
+    return Report(id=row.id, at=row.at, status=ReportStatus(row.said), size=row.size, **data)
+
+
+def monitor_row(monitor: Monitor) -> dict[str, Any]:
+    """Encode a ``monitors`` row."""
+    spec = monitor.spec
+    return {
+        "id": monitor.id,
+        "namespace": monitor.namespace,
+        "name": monitor.name,
+        "ping_id": monitor.ping_id,
+        "slug": sanitize_text(monitor.slug),
+        "scheduler_id": None
+        if monitor.scheduler_id is None
+        else sanitize_text(monitor.scheduler_id),
+        "origin": monitor.origin.value,
+        "version": monitor.version,
+        "created_at": monitor.created_at,
+        "updated_at": monitor.updated_at,
+        "search": fold_case(
+            "\n".join((monitor.name, spec.title, spec.description, spec.owner or ""))
+        ),
+        "spec": monitor_spec_text(spec),
+    }
+
+
+def monitor_from_row(row: Any) -> Monitor:
+    """Decode a ``monitors`` row; raises ``StoreCorrupt`` for bad data or an unknown time zone."""
+    try:
+        return Monitor(
+            id=row.id,
+            namespace=row.namespace,
+            name=row.name,
+            spec=_decode_spec(row.spec),
+            ping_id=row.ping_id,
+            slug=row.slug,
+            scheduler_id=row.scheduler_id,
+            origin=_ORIGINS[row.origin],
+            version=row.version,
+            created_at=row.created_at,
+            updated_at=row.updated_at,
+        )
+    except (ValueError, KeyError, TypeError, AttributeError) as error:
+        raise StoreCorrupt(f"the stored monitor {row.name!r} cannot be read: {error}") from error
+
+
+def decode_monitor(row: Any) -> MonitorWithState:
+    """Decode a ``monitors`` row that is joined with its state."""
+    return MonitorWithState(
+        monitor=monitor_from_row(row), state=MONITOR_STATE.load(row.data), reports=row.reports
+    )
+
+
+def try_decode_monitor(row: Any) -> MonitorWithState | StoreCorrupt:
+    """Like ``decode_monitor``, but log and return an error so that other rows can proceed."""
+    try:
+        return decode_monitor(row)
+    except StoreCorrupt as error:
+        log.error("monitor.unreadable", monitor=row.name, error=str(error))  # noqa: TRY400
+        return error
+
+
+def parse_monitor_retention(text: str) -> Millis | None:
+    """Extract only the retention from a stored monitor definition."""
+    try:
+        return parse_duration(own) if (own := load_json(text).get("retention")) else None
+    except (ValueError, TypeError, AttributeError):
+        return None
+
+
+@lru_cache(maxsize=10_000)
+def _decode_spec(text: str) -> MonitorSpec:
+    """Decode a monitor definition, cached across reports and identical monitors."""
+    spec = monitor_spec_from_json(load_json(text))
+    if spec.schedule is not None:
+        zone_offsets(spec.schedule.timezone)
+    return spec

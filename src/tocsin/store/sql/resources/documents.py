@@ -1,0 +1,126 @@
+"""The SQL implementation of ``DocumentStore``."""
+
+from collections.abc import Sequence
+
+from sqlalchemy import Connection, delete
+from typing_extensions import override
+
+from tocsin.domain.audit import AuditEntry
+from tocsin.domain.schedule import schedule_from_json
+from tocsin.store.port.documents import Document, DocumentKind, DocumentStore
+from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.incidents import request_review
+from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
+from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
+from tocsin.store.sql.alerts.policies import load_documents
+from tocsin.store.sql.alerts.signals import lock_incidents
+from tocsin.store.sql.calendars.stale_copies import load_open_days, require_current_calendars
+from tocsin.store.sql.calendars.store import require_unused_calendar, update_calendar_users
+from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
+from tocsin.store.sql.common.rows import dump_json, sanitize_text
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import put_if_version
+from tocsin.store.sql.monitoring_tables import (
+    documents,
+    incidents,
+)
+from tocsin.store.sql.pools.tables import pool_buckets, pool_states
+from tocsin.store.sql.reliability.digests import discard_digest_message
+from tocsin.store.sql.resources.users import (
+    load_users,
+)
+
+
+class SqlDocuments(StoreBase, DocumentStore):
+    """The SQL implementation of ``DocumentStore``."""
+
+    list_documents = read_method(load_documents)
+    find_users = read_method(load_users)
+
+    @override
+    @write_transaction
+    def put_document(
+        self,
+        tx: Transaction,
+        document: Document,
+        *,
+        if_version: int | None,
+        audit: Sequence[AuditEntry] = (),
+    ) -> bool:
+        conn = tx.conn
+        row = {column.name: getattr(document, column.name) for column in documents.columns}
+        row |= {"kind": document.kind.value, "data": dump_json(dict(document.data))}
+        is_channel = document.kind is DocumentKind.CHANNEL
+        moved = is_channel and _destination_changed(conn, document)
+        changes_days = document.kind is DocumentKind.CALENDAR and _days_changed(conn, document)
+        if (
+            isinstance(recurring := document.data.get("recurring"), dict)
+            and "calendar" in recurring
+        ):
+            require_current_calendars(conn, [(document.namespace, schedule_from_json(recurring))])
+        stored = put_if_version(conn, documents, row, if_version)
+        if stored:
+            if changes_days:
+                update_calendar_users(tx, document)
+            _request_incident_review(tx, document.namespace)
+            if document.kind is DocumentKind.DIGEST:
+                discard_digest_message(conn, document.namespace, document.name, deleted=False)
+            if moved:
+                resend_open_incidents(tx, document.namespace, document.name, document.updated_at)
+            if is_channel:
+                retry_failed_messages(tx, document.namespace, document.name, document.updated_at)
+            write_audit(conn, self._statements, audit)
+        return stored
+
+    @override
+    @write_transaction
+    def delete_document(
+        self,
+        tx: Transaction,
+        kind: DocumentKind,
+        namespace: str,
+        name: str,
+        *,
+        audit: Sequence[AuditEntry] = (),
+    ) -> bool:
+        conn = tx.conn
+        key = {
+            "kind": kind.value,
+            "namespace": sanitize_text(namespace),
+            "name": sanitize_text(name),
+        }
+        found = conn.execute(delete(documents).filter_by(**key)).rowcount == 1
+        if found:
+            if kind is DocumentKind.CALENDAR:
+                require_unused_calendar(conn, namespace, name)
+            _request_incident_review(tx, namespace)
+            if kind is DocumentKind.CHANNEL:
+                delete_channel_state(conn, namespace, name)
+            if kind is DocumentKind.POOL:
+                for table in (pool_buckets, pool_states):
+                    conn.execute(delete(table).filter_by(namespace=namespace, pool=name))
+            if kind is DocumentKind.DIGEST:
+                discard_digest_message(conn, namespace, name, deleted=True)
+            write_audit(conn, self._statements, audit)
+        return found
+
+
+def _days_changed(conn: Connection, calendar: Document) -> bool:
+    stored = load_open_days(conn, calendar.namespace, calendar.name, shared=False)
+    return stored not in (None, calendar.data["open_days"])
+
+
+def _destination_changed(conn: Connection, channel: Document) -> bool:
+    """Check whether a user is changing the kind, settings or credentials of a channel."""
+    for old in load_documents(conn, channel.namespace, DocumentKind.CHANNEL):
+        # Re-encrypting the credentials keeps `updated_at`.
+        if old.name == channel.name and old.updated_at != channel.updated_at:
+            edited = any(old.data.get(key) != channel.data.get(key) for key in ("kind", "settings"))
+            return edited or old.sealed != channel.sealed
+    return False
+
+
+def _request_incident_review(tx: Transaction, namespace: str) -> None:
+    """Schedule a re-evaluation of a namespace's open incidents after a configuration change."""
+    lock_incidents(tx.conn)
+    request_review(tx, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)
