@@ -6,7 +6,7 @@ from tests.api.harness import JOBS, KEYS
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import format_instant
 from tocsin.domain.monitors.state import ReportStatus
-from tocsin.store.sql.monitoring_tables import outages
+from tocsin.store.sql.monitors.tables import outages
 
 # Most are named "busy", a value that the tests give to every filter.
 _DEFINITIONS = {

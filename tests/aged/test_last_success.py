@@ -16,8 +16,8 @@ from tocsin.domain.instant import format_instant
 from tocsin.domain.retention import Retention
 from tocsin.store.sql.common import scans
 from tocsin.store.sql.executions.success_gaps import find_gap, store_gap
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.maintenance.retention import MOVING_UNTIL_KEY, rewind_positions
-from tocsin.store.sql.tables import executions
 
 
 @pytest.fixture

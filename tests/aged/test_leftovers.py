@@ -10,9 +10,11 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tocsin.domain.execution import State, execution_id
 from tocsin.domain.hooks import DELIVERY
 from tocsin.domain.instant import format_instant
+from tocsin.store.sql.access.tables import audit
+from tocsin.store.sql.alerts.tables import incident_subjects
 from tocsin.store.sql.common import scans
-from tocsin.store.sql.monitoring_tables import incident_subjects
-from tocsin.store.sql.tables import audit, requests, tallies
+from tocsin.store.sql.common.tables import requests
+from tocsin.store.sql.stats.tables import tallies
 
 
 async def test_alerts_do_not_read_past_incidents(api):

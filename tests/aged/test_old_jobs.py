@@ -17,8 +17,8 @@ from tocsin.services.stats import timeline
 from tocsin.store.port import JobQuery, JobSort
 from tocsin.store.sql.executions import listing
 from tocsin.store.sql.jobs import filters as job_filters
+from tocsin.store.sql.jobs.tables import health, job_tags, jobs
 from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import health, job_tags, jobs
 
 RARE_MATCHES = [
     {"status": "active", "text": "nothing"},

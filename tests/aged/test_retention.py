@@ -18,7 +18,7 @@ from tocsin.domain.retention import Retention
 from tocsin.engine.maintenance import retention, rollups
 from tocsin.engine.maintenance.retention import ExecutionRetention
 from tocsin.engine.maintenance.rollups import RollupUpdater
-from tocsin.store.sql.deferred.tables import output_chunks
+from tocsin.store.sql.executions.tables import output_chunks
 from tocsin.store.sql.maintenance import job_retention
 
 NEWEST_KEPT = 50

@@ -14,7 +14,8 @@ from tocsin.domain.deferral import Deferral, OnSilence
 from tocsin.domain.deferred import Phase, WorkerResult, assign_worker, finish, heartbeat
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.store.sql.deferred.tables import deferred_attempts, output_chunks
+from tocsin.store.sql.deferred.tables import deferred_attempts
+from tocsin.store.sql.executions.tables import output_chunks
 from tocsin.store.sql.maintenance import retention
 
 __all__ = ["lab"]

@@ -17,7 +17,7 @@ from tests.support.process import Receiver, Row, wait_until
 from tests.support.receiver import Arrival
 from tests.support.stalls import Stall
 from tocsin.engine.clock import MAX_ROUND_TRIP
-from tocsin.store.sql.tables import EFFECTIVE_STATUS
+from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS
 
 EARLY_MS = 1_000 * MAX_ROUND_TRIP / 2
 """Half of the longest round trip by which a node takes the database's time; without one that is as

@@ -18,7 +18,8 @@ from tocsin.store.postgres import database
 from tocsin.store.postgres.statements import OPTIMISTIC_INSERT_ROWS, PostgresStatements
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.statements import ExecutionUpdate, Statements, WriteOutcome
-from tocsin.store.sql.tables import executions, timers
+from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.jobs.tables import timers
 from tocsin.store.sqlite import engine
 from tocsin.store.sqlite.batches import BatchStatement
 from tocsin.store.sqlite.statements import SqliteStatements

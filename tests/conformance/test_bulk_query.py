@@ -9,7 +9,7 @@ from tests.support.build import job
 from tests.support.drive import add
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.tables import jobs
+from tocsin.store.sql.jobs.tables import jobs
 
 
 @pytest.mark.parametrize("store_kind", ["sqlite", "postgres"])

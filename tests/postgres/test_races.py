@@ -48,7 +48,7 @@ from tocsin.store.postgres.statements import (
     PostgresStatements,
     raw_connection,
 )
-from tocsin.store.sql.tables import EFFECTIVE_STATUS
+from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS
 
 pytestmark = pytest.mark.needs("postgres")
 

@@ -18,7 +18,8 @@ from tocsin.domain.targets.http import HttpTarget
 from tocsin.node import databases
 from tocsin.store.port import NewJob
 from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, execution_row
-from tocsin.store.sql.tables import executions, health
+from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.jobs.tables import health
 
 FEW = 25
 """Jobs with the tag ``few``, and with ``needle`` in their description: spread over all of them."""

@@ -10,8 +10,8 @@ from tocsin.domain.instant import DAY
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.common.base import StoreBase
-from tocsin.store.sql.monitoring_tables import monitors, watches
 from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_row
+from tocsin.store.sql.monitors.tables import monitors, watches
 
 Rows = Sequence[dict[str, object]]
 

@@ -15,6 +15,7 @@ from sqlalchemy.dialects import postgresql
 
 from tocsin.domain.execution import State, TriggerKind
 from tocsin.store.postgres.arrays import JSON_LINES
+from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,
     CLAIMED_VALUES,
@@ -23,16 +24,8 @@ from tocsin.store.sql.common.rows import (
     READ_JOB_SQL,
 )
 from tocsin.store.sql.common.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
-from tocsin.store.sql.tables import (
-    LIVE,
-    PAST_PARENTS,
-    QUEUED,
-    WAITING,
-    audit,
-    executions,
-    jobs,
-    timers,
-)
+from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, QUEUED, WAITING, executions
+from tocsin.store.sql.jobs.tables import jobs, timers
 
 LOOK_AHEAD = 1_000
 """Maximum timers in busy lanes to skip when searching for the next due timer."""

@@ -6,6 +6,7 @@ so each statement has constant text and is prepared once.
 """
 
 from tocsin.domain.execution import State, TriggerKind
+from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,
     CLAIMED_VALUES,
@@ -13,7 +14,8 @@ from tocsin.store.sql.common.rows import (
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
-from tocsin.store.sql.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING, audit, timers
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
+from tocsin.store.sql.jobs.tables import timers
 
 LOOK_AHEAD = 1_000
 """Maximum timers in busy lanes to skip when searching for the next due timer."""

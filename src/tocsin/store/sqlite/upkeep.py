@@ -21,7 +21,7 @@ from tocsin.domain.errors import (
 )
 from tocsin.store import migrations
 from tocsin.store.sql.common.errors import translated_errors
-from tocsin.store.sql.tables import nodes
+from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sqlite.checkpoints import CheckpointLock
 from tocsin.store.sqlite.engine import connect
 from tocsin.store.sqlite.errors import translate_error

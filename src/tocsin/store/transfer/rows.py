@@ -15,7 +15,7 @@ from tocsin.domain.errors import Conflict, InvalidInput, SchemaMismatch, StoreEr
 from tocsin.domain.instant import format_instant
 from tocsin.store import migrations
 from tocsin.store.sql.all_tables import metadata
-from tocsin.store.sql.tables import nodes
+from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.transfer.endpoints import Batch, TransferEndpoint
 
 

@@ -10,11 +10,7 @@ from tocsin.domain.instant import Millis
 from tocsin.store.port import AuditQuery, Page
 from tocsin.store.port.access import ActionQuery
 from tocsin.store.sql.access.rows import audit_from_row, audit_row
-from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
-from tocsin.store.sql.common.rows import sanitize_text
-from tocsin.store.sql.common.scans import build_page, find_scan_end
-from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.tables import (
+from tocsin.store.sql.access.tables import (
     KNOWN_BY_ID,
     KNOWN_BY_NAME,
     OF_SILENCE,
@@ -23,6 +19,10 @@ from tocsin.store.sql.tables import (
     PAUSING_POOL,
     audit,
 )
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.rows import sanitize_text
+from tocsin.store.sql.common.scans import build_page, find_scan_end
+from tocsin.store.sql.common.statements import Statements
 
 
 def write_audit(conn: Connection, statements: Statements, entries: Sequence[AuditEntry]) -> None:

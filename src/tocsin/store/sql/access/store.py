@@ -32,12 +32,13 @@ from tocsin.store.sql.access.audit import (
     write_audit,
 )
 from tocsin.store.sql.access.rows import key_from_row, key_row
+from tocsin.store.sql.access.tables import ROTATED, api_keys, sessions
 from tocsin.store.sql.common.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.monitoring_tables import documents, monitors
+from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import ROTATED, api_keys, sessions
 
 # A union of two index lookups; OR would scan the whole table.
 _BY_HASH = union(

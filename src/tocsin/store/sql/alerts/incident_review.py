@@ -15,14 +15,10 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_subjects
 from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.monitoring_tables import (
-    CHECK_SCHEDULED,
-    STILL_DOWN,
-    incident_subjects,
-    incidents,
-)
 from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
+from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED
 
 BATCH = 200
 """Incidents per transaction."""

@@ -19,10 +19,10 @@ from tocsin.store.sql.alerts.outbox_rows import (
     lock_outbox_rows,
     schedule_channel_check,
 )
+from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents, notices
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects, incidents, notices
 from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
 
 _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(

@@ -14,23 +14,19 @@ from tocsin.domain.alerts.state import REOPEN_WITHIN, IncidentMembership, Incide
 from tocsin.domain.alerts.subjects import SubjectInfo, job_info, monitor_info
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis, format_instant
+from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.alerts.incidents import query_incidents
 from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.tables import OPEN, STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.components.tables import component_problems
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.monitoring_tables import (
-    OPEN,
-    STILL_DOWN,
-    component_problems,
-    incident_subjects,
-    incidents,
-    monitors,
-)
+from tocsin.store.sql.jobs.tables import NOT_DELETED, job_tags, jobs
 from tocsin.store.sql.monitors.rows import INCIDENT, PROBLEM, SUBJECT, monitor_from_row
-from tocsin.store.sql.tables import NOT_DELETED, audit, job_tags, jobs
+from tocsin.store.sql.monitors.tables import monitors
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

@@ -17,30 +17,23 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job
 from tocsin.store.sql.alerts.job_deadlines import lost_periods
 from tocsin.store.sql.alerts.policies import load_policies
-from tocsin.store.sql.backfills.tables import NO_BACKFILL
-from tocsin.store.sql.claims.held_executions import try_decode_execution
-from tocsin.store.sql.common.ids import min_id_at_time
-from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.deferred.rows import load_attempts
-from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.maintenance.retention import load_successes_since
-from tocsin.store.sql.monitoring_tables import (
+from tocsin.store.sql.alerts.tables import (
     NOT_RECOVERED,
     STILL_DOWN,
     incident_subjects,
     job_deadlines,
 )
+from tocsin.store.sql.backfills.tables import NO_BACKFILL
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.deferred.rows import load_attempts
+from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.tables import FAILING, health, timers
+from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.monitors.rows import SUBJECT
 from tocsin.store.sql.pools.alerts import PoolWaits
-from tocsin.store.sql.tables import (
-    AWAITS_PARENTS,
-    FAILING,
-    LIVE,
-    PAST_PARENTS,
-    executions,
-    health,
-    timers,
-)
 
 RECENT = 20
 """How many of a job's newest, and of its oldest unfinished executions are read."""

@@ -11,9 +11,9 @@ from sqlalchemy.dialects import postgresql, sqlite
 from tocsin.domain.alerts.job_deadlines import GRACE, LostPeriods, was_replaced_by_newer_run
 from tocsin.domain.execution import Execution
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.alerts.tables import job_deadlines
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.monitoring_tables import job_deadlines
 
 _OF_JOBS = in_ids(job_deadlines.c.job_id)
 _CLEAR = delete(job_deadlines).where(_OF_JOBS)

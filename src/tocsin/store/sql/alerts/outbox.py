@@ -53,19 +53,19 @@ from tocsin.store.sql.alerts.output_messages import (
 )
 from tocsin.store.sql.alerts.policies import load_policies
 from tocsin.store.sql.alerts.signals import lock_incidents
-from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
-from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.deferred.tables import output_messages
-from tocsin.store.sql.maintenance.pending_work import NEXT_DUE
-from tocsin.store.sql.monitoring_tables import (
+from tocsin.store.sql.alerts.tables import (
     HAS_PENDING,
     HAS_WORK,
     OPEN,
     channel_states,
     incidents,
     notices,
+    output_messages,
 )
+from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.maintenance.pending_work import NEXT_DUE
 from tocsin.store.sql.reliability.digests import begin_attempt, end_attempt, next_digest_message
 
 _DUE_CHANNELS = (

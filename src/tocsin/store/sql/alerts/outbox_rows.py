@@ -12,12 +12,11 @@ from tocsin.domain.alerts.reconcile import OutboxEntry, build_notified_state
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.alerts.throttle import ChannelState
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.alerts.tables import HAS_PENDING, channel_states, notices, output_messages
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.deferred.tables import output_messages
-from tocsin.store.sql.monitoring_tables import HAS_PENDING, channel_states, notices
 from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.reliability.tables import reliability_digests as digests
 

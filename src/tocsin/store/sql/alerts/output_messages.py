@@ -20,10 +20,10 @@ from tocsin.store.port.outbox import QueuedOutput
 from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_check
 from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.alerts.signals import lock_incidents
+from tocsin.store.sql.alerts.tables import output_messages
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.deferred.tables import output_messages
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.jobs.cache import JobCache

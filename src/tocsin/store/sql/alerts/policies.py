@@ -13,7 +13,7 @@ from tocsin.domain.alerts.policy import AlertPolicy, BoardRoute, RoutableChannel
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.common.rows import load_json, sanitize_text
-from tocsin.store.sql.monitoring_tables import documents
+from tocsin.store.sql.resources.tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

@@ -23,16 +23,17 @@ from tocsin.store.sql.alerts.job_deadlines import (
     request_checks,
 )
 from tocsin.store.sql.alerts.signals import add_signals
+from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.monitoring_tables import STILL_DOWN, incident_subjects
+from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.monitors.rows import SUBJECT
-from tocsin.store.sql.tables import FAILING, LIVE, UNSUCCESSFUL, executions, health, timers
 
 _row = executions.c
 _IDS: Any = bindparam("ids", expanding=True)

@@ -60,6 +60,15 @@ from tocsin.store.sql.alerts.signals import (
     request_full_sweep,
     subjects_with_deferred_signals,
 )
+from tocsin.store.sql.alerts.tables import (
+    CLOSED,
+    OPEN,
+    deliveries,
+    incident_subjects,
+    incidents,
+    job_deadlines,
+    notices,
+)
 from tocsin.store.sql.alerts.transactions import process_signals
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.base import (
@@ -72,20 +81,12 @@ from tocsin.store.sql.common.ids import is_id, sorted_chunks
 from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.metadata_keys import get_metadata, swap_metadata
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.tables import LIVE, executions
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.maintenance.pending_work import NEXT_ALARM
-from tocsin.store.sql.monitoring_tables import (
-    CLOSED,
-    OPEN,
-    deliveries,
-    incident_subjects,
-    incidents,
-    job_deadlines,
-    notices,
-)
 from tocsin.store.sql.monitors.rows import DELIVERY
 from tocsin.store.sql.pools import entries
 from tocsin.store.sql.reliability.incidents import archive_incidents
-from tocsin.store.sql.tables import LIVE, executions, jobs
 
 BATCH = 500
 """Maximum subjects whose stored signals one transaction processes."""

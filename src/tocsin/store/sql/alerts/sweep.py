@@ -37,6 +37,16 @@ from tocsin.store.sql.alerts.signals import (
     lock_incidents,
     request_full_sweep,
 )
+from tocsin.store.sql.alerts.tables import (
+    HAS_PENDING,
+    OPEN,
+    UNCHECKED,
+    channel_states,
+    incident_subjects,
+    incidents,
+    job_deadlines,
+    notices,
+)
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.json_fields import json_equals, json_has_array
@@ -46,24 +56,12 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.deferred.rows import decode_attempt
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import parent_waits
-from tocsin.store.sql.monitoring_tables import (
-    HAS_PENDING,
-    NOT_UP,
-    OPEN,
-    UNCHECKED,
-    channel_states,
-    incident_subjects,
-    incidents,
-    job_deadlines,
-    monitors,
-    notices,
-    outages,
-    watches,
-)
+from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
+from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 from tocsin.store.sql.monitors.listing import IS_ALERTING
 from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_from_row
+from tocsin.store.sql.monitors.tables import NOT_UP, monitors, outages, watches
 from tocsin.store.sql.pools.alerts import PoolWaits
-from tocsin.store.sql.tables import FAILING, LIVE, PAST_PARENTS, executions, health, jobs, timers
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

@@ -21,11 +21,11 @@ from tocsin.store.sql.alerts.signals import (
     store_pause_requests,
     store_signals,
 )
+from tocsin.store.sql.alerts.tables import incidents
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata, swap_metadata
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.descriptions import describe_signals
-from tocsin.store.sql.monitoring_tables import incidents
 
 log = structlog.stdlib.get_logger("tocsin.alerts")
 

@@ -43,10 +43,11 @@ from tocsin.store.sql.dependencies.parent_results import load_result_time
 from tocsin.store.sql.dependencies.work import note_waiting_run
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.store import WITHOUT_BODIES
+from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import READ_JOB, write_cancellations
+from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.maintenance.retention import moving_until
 from tocsin.store.sql.pools.entries import load_pools_in_use
-from tocsin.store.sql.tables import LIVE, PAST_PARENTS, executions, jobs, timers
 
 MAX_EXAMINED = 1_000
 """How many of a job's executions, and of the earliest timers and waits, one check reads."""

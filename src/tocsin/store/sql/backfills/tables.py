@@ -1,4 +1,4 @@
-"""The table of backfills, following the conventions of ``tables``."""
+"""The table of backfills."""
 
 from sqlalchemy import BigInteger, Column, Index, Table, Text
 

@@ -9,7 +9,7 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.resources import DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.store.sql.common.rows import load_json
-from tocsin.store.sql.monitoring_tables import documents
+from tocsin.store.sql.resources.tables import documents
 
 
 def load_open_days(conn: Connection, namespace: str, name: str, *, shared: bool) -> str | None:

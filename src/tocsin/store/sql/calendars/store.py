@@ -26,9 +26,12 @@ from tocsin.store.sql.dependencies.parent_links import mark_postponed
 from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import revise_waiting_executions
-from tocsin.store.sql.monitoring_tables import documents, monitors, watches
+from tocsin.store.sql.executions.tables import LIVE, executions
+from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.store import save_monitor_updates
+from tocsin.store.sql.monitors.tables import monitors, watches
+from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.resources.users import (
     load_calendar_silences,
     load_users,
@@ -36,7 +39,6 @@ from tocsin.store.sql.resources.users import (
     select_monitor_candidates,
 )
 from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import LIVE, executions, jobs, timers
 
 MAX_NAMED = 5
 

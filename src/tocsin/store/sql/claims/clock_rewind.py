@@ -24,23 +24,17 @@ from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.rows import timer_row
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.tables import requests
 from tocsin.store.sql.deferred.rows import rewind_attempts
+from tocsin.store.sql.executions.tables import UNSUCCESSFUL, WAITING, executions, job_windows
 from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.maintenance.retention import rewind_positions
+from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries, pool_states
 from tocsin.store.sql.reliability.rewind import delete_future_rollups
 from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import (
-    UNSUCCESSFUL,
-    WAITING,
-    executions,
-    jobs,
-    nodes,
-    requests,
-    tallies,
-    timers,
-)
-from tocsin.store.sql.trigger_tables import job_windows
+from tocsin.store.sql.stats.tables import tallies
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

@@ -10,8 +10,9 @@ from tocsin.store.port import CancelCheck
 from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.statements import ExecutionUpdate, Statements
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.jobs.tables import jobs
 
 # Enum members bound to module names for speed: see domain/value.py.
 _PENDING = State.PENDING

@@ -10,8 +10,9 @@ from tocsin.domain.execution import Execution
 from tocsin.domain.job import Job
 from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row, execution_from_row
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.tables import CLAIMED, executions, jobs
+from tocsin.store.sql.jobs.tables import jobs
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

@@ -35,9 +35,10 @@ from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.statements import WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.executions.unfinished import write_attempts
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.pools.pauses import hold_pools
-from tocsin.store.sql.tables import CLAIMED, executions, jobs
 
 # Enum members bound to module names for speed: see domain/value.py.
 _STORED = WriteOutcome.STORED

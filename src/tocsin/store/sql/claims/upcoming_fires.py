@@ -12,8 +12,9 @@ from tocsin.domain.planning import apply_overlap_policy
 from tocsin.store.port.maintenance import UpcomingFire
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.tables import timers
+from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.pools.entries import load_pools_in_use
-from tocsin.store.sql.tables import nodes, timers
 
 MAX_EXAMINED = 20_000
 """The maximum number of timers that one query sorts, for each value of ``exact``."""

@@ -6,7 +6,7 @@ from tocsin.domain.hooks import DELIVERY_RETENTION
 from tocsin.domain.instant import DAY, Millis
 from tocsin.store.port import IdempotentRequest
 from tocsin.store.sql.common.rows import request_from_row, request_row, sanitize_text
-from tocsin.store.sql.tables import NO_DELIVERY, requests
+from tocsin.store.sql.common.tables import NO_DELIVERY, requests
 
 RETENTION: Millis = DAY
 

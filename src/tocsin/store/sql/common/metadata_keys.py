@@ -2,8 +2,8 @@
 
 from sqlalchemy import Connection, bindparam, delete, select, update
 
+from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.common.upsert import insert_if_new
-from tocsin.store.sql.tables import facts
 
 # Prebuilt: building these statements takes longer than running them.
 _GET = select(facts.c.value).where(facts.c.name == bindparam("of"))

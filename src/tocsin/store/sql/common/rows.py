@@ -29,7 +29,9 @@ from tocsin.domain.job import Job, JobSpec, JobStatus, Json
 from tocsin.domain.planning import Timer
 from tocsin.domain.run_context import context_from_text, context_to_text
 from tocsin.store.port import IdempotentRequest, Node
-from tocsin.store.sql.tables import EFFECTIVE_STATUS, executions, jobs, requests
+from tocsin.store.sql.common.tables import requests
+from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, jobs
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

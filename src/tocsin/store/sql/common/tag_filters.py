@@ -7,7 +7,7 @@ from sqlalchemy import ColumnElement, Select, select
 
 from tocsin.store.port import ExecutionQuery, JobQuery
 from tocsin.store.sql.common.rows import sanitize_text
-from tocsin.store.sql.tables import job_tags
+from tocsin.store.sql.jobs.tables import job_tags
 
 _of_job = job_tags.alias("of_job")
 

@@ -12,7 +12,7 @@ from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_tra
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitoring_tables import component_problems
+from tocsin.store.sql.components.tables import component_problems
 from tocsin.store.sql.monitors.rows import PROBLEM
 
 _ALL = select(component_problems, last_incident_end(component_problems.c.id).label("left_at"))

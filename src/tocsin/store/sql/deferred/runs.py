@@ -26,9 +26,10 @@ from tocsin.store.sql.deferred.rows import (
 )
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.output import append_output
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import write_attempts, write_execution_states
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.jobs.tables import jobs
 
 _WITH_VERSION = select(executions, jobs.c.version).select_from(
     executions.outerjoin(jobs, jobs.c.id == executions.c.job_id)

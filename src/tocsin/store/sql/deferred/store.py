@@ -57,16 +57,17 @@ from tocsin.store.sql.deferred.runs import (
     update_run,
     write_runs,
 )
-from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts, output_chunks
+from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.executions.descriptions import AttemptDescriber
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.output import read_output
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions, output_chunks
 from tocsin.store.sql.executions.unfinished import write_execution_states
-from tocsin.store.sql.monitoring_tables import outages
+from tocsin.store.sql.jobs.tables import jobs, timers
+from tocsin.store.sql.monitors.tables import outages
 from tocsin.store.sql.pools.pauses import hold_pools
 from tocsin.store.sql.runners.run_requests import answer_requests
 from tocsin.store.sql.runners.store import load_namespace_runners
-from tocsin.store.sql.tables import CLAIMED, LIVE, executions, jobs, timers
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

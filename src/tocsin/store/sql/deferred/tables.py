@@ -1,6 +1,12 @@
-"""The tables of deferred attempts and of the output of executions."""
+"""The table of deferred attempts."""
 
-from sqlalchemy import BigInteger, Column, Integer, LargeBinary, Table, Text
+from sqlalchemy import (
+    BigInteger,
+    Column,
+    Integer,
+    Table,
+    Text,
+)
 
 from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 
@@ -26,27 +32,4 @@ partial_index(
     deferred_attempts.c.phase,
     deferred_attempts.c.worker,
     where=OPEN_ATTEMPT,
-)
-
-output_chunks = Table(
-    "output_chunks",
-    metadata,
-    Column("execution_id", Id, primary_key=True),
-    Column("start_offset", BigInteger, primary_key=True, autoincrement=False),
-    Column("end_offset", BigInteger, nullable=False),
-    Column("attempt", Integer, nullable=False),
-    Column("data", LargeBinary, nullable=False),
-)
-
-# The unsent messages of jobs with `notify_output`. A row changes only under the incident lock.
-output_messages = Table(
-    "output_messages",
-    metadata,
-    Column("namespace", Name, primary_key=True),
-    Column("channel", Name, primary_key=True),
-    Column("execution_id", Id, primary_key=True),
-    Column("job_id", Id, nullable=False),
-    Column("due_at", BigInteger, nullable=False),
-    Column("tries", Integer, nullable=False),
-    Column("data", Text, nullable=False),
 )

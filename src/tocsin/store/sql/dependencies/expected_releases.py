@@ -7,8 +7,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.dependencies.tables import parent_waits
-from tocsin.store.sql.monitoring_tables import watches
-from tocsin.store.sql.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
+from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
+from tocsin.store.sql.monitors.tables import watches
 
 _wait, _run = parent_waits.c, executions.c
 _RUN = select(_run.id).where(text(NO_BACKFILL)).limit(1)

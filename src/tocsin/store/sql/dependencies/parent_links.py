@@ -23,9 +23,9 @@ from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_resu
 from tocsin.store.sql.dependencies.work import has_children
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.monitoring_tables import monitors, watches
+from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
 from tocsin.store.sql.monitors.rows import try_decode_monitor
-from tocsin.store.sql.tables import NOT_DELETED, jobs
+from tocsin.store.sql.monitors.tables import monitors, watches
 
 link = job_parents.c
 

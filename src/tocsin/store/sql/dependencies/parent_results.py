@@ -23,9 +23,9 @@ from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.upsert import insert_new_rows, upsert_rows
 from tocsin.store.sql.dependencies.tables import parent_results
-from tocsin.store.sql.monitoring_tables import reports
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.monitors.rows import report_from_row
-from tocsin.store.sql.tables import executions
+from tocsin.store.sql.monitors.tables import reports
 
 KEEP: Millis = 2 * DAY
 """How long results are kept for runs that are created late. The newest two always stay."""

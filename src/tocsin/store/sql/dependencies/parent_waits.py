@@ -33,9 +33,10 @@ from tocsin.store.sql.dependencies.parent_links import ParentLinks
 from tocsin.store.sql.dependencies.parent_results import has_report_in_history, has_result
 from tocsin.store.sql.dependencies.tables import parent_waits
 from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import lock_unfinished_executions, write_cancellations
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.monitors.store import load_outages
-from tocsin.store.sql.tables import AWAITS_PARENTS, executions, jobs
 
 CATCH_UP_RECHECK: Millis = 5 * SECOND
 """How often a deadline is checked again while results may be delayed by an outage."""

@@ -33,8 +33,8 @@ from tocsin.store.sql.dependencies.work import (
 )
 from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.jobs.views import load_job_views
-from tocsin.store.sql.tables import jobs
 
 WAITS_PER_TRANSACTION = 500
 

@@ -1,4 +1,4 @@
-"""The tables of dependencies, following the conventions of ``tables``.
+"""The tables of dependencies.
 
 They are written only under the lock of ``dependency_work``.
 """

@@ -27,7 +27,7 @@ from tocsin.store.sql.common.metadata_keys import lock_metadata
 from tocsin.store.sql.common.rows import UNREADABLE, load_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.tables import job_parents
-from tocsin.store.sql.tables import jobs
+from tocsin.store.sql.jobs.tables import jobs
 
 _PARENTS = select(jobs.c.id, jobs.c.kind).where(
     in_ids(jobs.c.id),

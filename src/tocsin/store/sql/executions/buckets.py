@@ -26,7 +26,8 @@ from tocsin.domain.instant import Millis
 from tocsin.store.port import BucketCount, BucketSample
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.executions.listing import index_for_state
-from tocsin.store.sql.tables import executions, jobs
+from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.jobs.tables import jobs
 
 _INDEXED_STATES = [state for state in State if state is not State.SUCCEEDED]
 

@@ -18,8 +18,8 @@ from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_last_attempts
 from tocsin.store.sql.executions.output import read_output_end
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.tables import executions
 
 EXCERPT_CHUNKS = 3
 """The chunks of output that an excerpt is taken from, unless progress bars fill them."""

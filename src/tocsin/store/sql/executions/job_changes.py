@@ -16,9 +16,9 @@ from tocsin.store.sql.common.rows import UNREADABLE, execution_from_row, load_js
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_attempt
 from tocsin.store.sql.deferred.tables import deferred_attempts
+from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import write_cancellations, write_execution_states
 from tocsin.store.sql.pools.entries import delete_entries
-from tocsin.store.sql.tables import LIVE, executions
 
 # Prebuilt: building these statements takes longer than running them.
 _UNOWNED = (

@@ -37,8 +37,8 @@ from tocsin.store.sql.common.tag_filters import (
     tag_conditions,
 )
 from tocsin.store.sql.deferred.tables import deferred_attempts
-from tocsin.store.sql.maintenance.tables import success_gaps
-from tocsin.store.sql.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, job_tags, jobs
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, success_gaps
+from tocsin.store.sql.jobs.tables import job_tags, jobs
 
 _WITH_ERROR = (State.PENDING, State.CLAIMED, State.FAILED, State.CANCELLED)
 """States in which the last attempt may have failed."""

@@ -6,7 +6,7 @@ from sqlalchemy import Connection, LargeBinary, bindparam, delete, func, select
 
 from tocsin.domain.output import KEPT_HEAD, KEPT_TAIL, NewOutput, OutputChunk, OutputShare
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.deferred.tables import output_chunks
+from tocsin.store.sql.executions.tables import output_chunks
 
 CHUNK_CHARACTERS = 8_192
 """Text is split into rows of this length. A shorter last row is extended by the next append."""

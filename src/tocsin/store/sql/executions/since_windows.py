@@ -11,8 +11,7 @@ from tocsin.domain.windows import bind_context, covered_window, first_window_sta
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.tables import executions
-from tocsin.store.sql.trigger_tables import job_windows
+from tocsin.store.sql.executions.tables import executions, job_windows
 
 _covered, _run = job_windows.c.covered_until, executions.c
 

@@ -38,13 +38,14 @@ from tocsin.store.sql.executions.buckets import (
 )
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.listing import list_executions
+from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import (
     READ_JOB,
     lock_unfinished_executions,
     write_cancellations,
 )
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.pools.entries import add_to_pool_queues, vacate_place
-from tocsin.store.sql.tables import LIVE, executions, jobs
 
 WITHOUT_BODIES = [
     null().label(column.name) if column.name in {"attempts", "input"} else column

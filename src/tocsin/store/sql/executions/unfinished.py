@@ -30,7 +30,8 @@ from tocsin.store.sql.common.rows import (
 )
 from tocsin.store.sql.common.statements import DueTimer, Statements
 from tocsin.store.sql.deferred.rows import load_attempt, write_attempt
-from tocsin.store.sql.tables import EFFECTIVE_STATUS, LIVE, executions, jobs, timers
+from tocsin.store.sql.executions.tables import LIVE, executions
+from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, jobs, timers
 
 STATUS: ColumnElement[str] = literal_column(EFFECTIVE_STATUS).label("status")
 READ_JOB = tuple(STATUS if name == "status" else jobs.c[name] for name in READ_JOB_COLUMNS)

@@ -13,7 +13,7 @@ from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.trigger_tables import job_hooks
+from tocsin.store.sql.hooks.tables import job_hooks
 
 
 class SqlHooks(StoreBase, HookStore):

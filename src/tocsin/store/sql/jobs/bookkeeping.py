@@ -23,8 +23,8 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.dependencies.work import note_new_jobs
+from tocsin.store.sql.jobs.tables import NOT_DELETED, job_capabilities, jobs
 from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import NOT_DELETED, job_capabilities, jobs
 
 _DELETE_CAPABILITY = delete(job_capabilities).filter_by(job_id=bindparam("job_id"))
 

@@ -22,9 +22,7 @@ from tocsin.store.sql.jobs.finishing import (
     count_as_active,
     count_finishing_jobs,
 )
-from tocsin.store.sql.search.store import contains_text
-from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import (
+from tocsin.store.sql.jobs.tables import (
     DELETED,
     FAILING,
     NOT_DELETED,
@@ -35,6 +33,8 @@ from tocsin.store.sql.tables import (
     jobs,
     timers,
 )
+from tocsin.store.sql.search.store import contains_text
+from tocsin.store.sql.stats import counters
 
 ENTRIES_PER_JOB = 50
 """Entries of an index that a list may read instead of examining one job."""

@@ -10,8 +10,9 @@ from sqlalchemy import ColumnElement, Connection, and_, case, func, select, text
 
 from tocsin.domain.execution import TriggerKind
 from tocsin.domain.job import JobStatus
+from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import STATUS
-from tocsin.store.sql.tables import LIVE, executions, jobs
+from tocsin.store.sql.jobs.tables import jobs
 
 _ACTIVE, _COMPLETED = JobStatus.ACTIVE, JobStatus.COMPLETED
 

@@ -30,7 +30,7 @@ from tocsin.store.sql.alerts.signals import (
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import JobHealth
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.tables import health
+from tocsin.store.sql.jobs.tables import health
 
 
 def update_job_health(

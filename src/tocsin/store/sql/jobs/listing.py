@@ -16,8 +16,8 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.filters import LAST_STATE, JobFilter, build_filter
 from tocsin.store.sql.jobs.scans import JobOrder, JobScan, Position
+from tocsin.store.sql.jobs.tables import DELETED, FAILING, NOT_DELETED, health, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
-from tocsin.store.sql.tables import DELETED, FAILING, NOT_DELETED, health, jobs, timers
 
 _Match: TypeAlias = tuple[Any, ...]
 """A job's sort key or ``None``, and its id. The last of a page is its cursor."""

@@ -12,7 +12,7 @@ from typing import Any, TypeAlias
 from sqlalchemy import Column, Connection, Select, and_, case, select, tuple_, union_all
 
 from tocsin.store.sql.jobs.filters import Candidates, JobFilter
-from tocsin.store.sql.tables import jobs
+from tocsin.store.sql.jobs.tables import jobs
 
 MIN_STEP = 50
 """Rows in the first step of a scan at least. Each further step is four times as long."""

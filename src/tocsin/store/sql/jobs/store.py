@@ -80,11 +80,11 @@ from tocsin.store.sql.jobs.bookkeeping import (
     update_required_capability,
 )
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
+from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
 from tocsin.store.sql.maintenance.expired_jobs import find_finished_jobs
 from tocsin.store.sql.pools.entries import update_pool_membership
 from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 
 # Prebuilt: building these statements takes longer than running them.
 _BY_ID = select(*READ_JOB).where(

@@ -11,8 +11,9 @@ from tocsin.store.port import JobView
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.rows import execution_from_row
+from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import last_planned_fire
-from tocsin.store.sql.tables import FAILING, LIVE, executions, health, jobs, timers
+from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 
 _IDLE = (JobStatus.COMPLETED, JobStatus.PAUSED)
 

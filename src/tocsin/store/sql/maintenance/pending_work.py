@@ -19,19 +19,17 @@ from tocsin.domain.instant import Millis
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.sql.alerts.signals import FULL_SWEEP_AT
+from tocsin.store.sql.alerts.tables import HAS_WORK, channel_states, incidents, signals
 from tocsin.store.sql.backfills.tables import RUNNING, backfills
+from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_waits
-from tocsin.store.sql.monitoring_tables import (
-    CHECK_SCHEDULED,
-    HAS_WORK,
-    channel_states,
-    documents,
-    incidents,
-    signals,
-    watches,
-)
-from tocsin.store.sql.tables import CLAIMED, TIMED_PAUSE, executions, facts, jobs, nodes, secrets
+from tocsin.store.sql.executions.tables import CLAIMED, executions
+from tocsin.store.sql.jobs.tables import TIMED_PAUSE, jobs
+from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, watches
+from tocsin.store.sql.nodes.tables import nodes
+from tocsin.store.sql.resources.tables import documents
+from tocsin.store.sql.secrets.tables import secrets
 
 
 def _select_minimum(column: Column[Any], condition: str) -> Select[Any]:

@@ -22,11 +22,13 @@ from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, set_metadata
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.deferred.tables import deferred_attempts, output_chunks
-from tocsin.store.sql.maintenance.tables import history_marks, success_gaps
+from tocsin.store.sql.deferred.tables import deferred_attempts
+from tocsin.store.sql.executions.tables import executions, job_windows, output_chunks, success_gaps
+from tocsin.store.sql.hooks.tables import job_hooks
+from tocsin.store.sql.jobs.tables import DELETED, health, job_tags, jobs, timers
+from tocsin.store.sql.maintenance.tables import history_marks
 from tocsin.store.sql.reliability.labels import archive_job_labels
-from tocsin.store.sql.tables import DELETED, executions, health, job_tags, jobs, tallies, timers
-from tocsin.store.sql.trigger_tables import job_hooks, job_windows
+from tocsin.store.sql.stats.tables import tallies
 
 POSITION_KEY = "retention_position"
 """The id up to which the server's retention has examined the executions."""

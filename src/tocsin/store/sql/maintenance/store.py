@@ -28,6 +28,7 @@ from tocsin.store.sql.common.base import (
 from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.success_gaps import find_gap, list_gap_candidates, store_gap
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE
 from tocsin.store.sql.jobs.finishing import count_as_active, count_finishing_jobs
 from tocsin.store.sql.maintenance.job_retention import trim_job_histories
 from tocsin.store.sql.maintenance.pending_work import load_pending_work
@@ -44,7 +45,6 @@ from tocsin.store.sql.stats.queries import (
     has_all_jobs,
     load_next_fires,
 )
-from tocsin.store.sql.tables import CLAIMED, LIVE
 
 PING = "ping"
 

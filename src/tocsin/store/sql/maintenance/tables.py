@@ -1,6 +1,10 @@
-"""The tables that record where single jobs have no successes, or no longer have them."""
+"""The table of retention's progress for single jobs."""
 
-from sqlalchemy import BigInteger, Column, Table
+from sqlalchemy import (
+    BigInteger,
+    Column,
+    Table,
+)
 
 from tocsin.store.sql.common.columns import Id, metadata
 
@@ -13,15 +17,5 @@ history_marks = Table(
     Column("successes_since", BigInteger, nullable=False),
     # The last execution that the retention of successes has examined.
     Column("examined_id", Id, nullable=False),
-    sqlite_with_rowid=False,
-)
-
-# No execution of the job between these two ids has succeeded: see success_gaps.py.
-success_gaps = Table(
-    "success_gaps",
-    metadata,
-    Column("job_id", Id, primary_key=True),
-    Column("after_id", Id, nullable=False),
-    Column("before_id", Id, nullable=False),
     sqlite_with_rowid=False,
 )

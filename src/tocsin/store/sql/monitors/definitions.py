@@ -8,8 +8,8 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.store.port.monitors import monitor_taken_error
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.monitoring_tables import monitor_tags, monitors
 from tocsin.store.sql.monitors.rows import monitor_row
+from tocsin.store.sql.monitors.tables import monitor_tags, monitors
 
 
 def write_monitor(conn: Connection, monitor: Monitor, *, new: bool) -> None:

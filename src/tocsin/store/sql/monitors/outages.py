@@ -3,7 +3,7 @@
 from sqlalchemy import ColumnElement, func, select
 
 from tocsin.domain.instant import Millis
-from tocsin.store.sql.monitoring_tables import outages
+from tocsin.store.sql.monitors.tables import outages
 
 
 def outage_ended_since(since: Millis) -> ColumnElement[bool]:

@@ -46,13 +46,6 @@ from tocsin.store.sql.common.metadata_keys import swap_metadata
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_monitor_change, note_report
-from tocsin.store.sql.monitoring_tables import (
-    CHECK_SCHEDULED,
-    monitor_tags,
-    monitors,
-    outages,
-    watches,
-)
 from tocsin.store.sql.monitors.definitions import write_monitor
 from tocsin.store.sql.monitors.listing import count_monitors, list_monitors
 from tocsin.store.sql.monitors.outages import outage_ended_since
@@ -73,6 +66,13 @@ from tocsin.store.sql.monitors.rows import (
     decode_monitor,
     parse_monitor_retention,
     try_decode_monitor,
+)
+from tocsin.store.sql.monitors.tables import (
+    CHECK_SCHEDULED,
+    monitor_tags,
+    monitors,
+    outages,
+    watches,
 )
 from tocsin.store.sql.reliability.uptime import archive_monitor
 

@@ -3,7 +3,7 @@
 from sqlalchemy import Connection, select
 
 from tocsin.store.sql.common.rows import node_from_row
-from tocsin.store.sql.tables import nodes
+from tocsin.store.sql.nodes.tables import nodes
 
 
 def has_node_before(conn: Connection, data_format: int) -> bool:

@@ -27,7 +27,7 @@ from tocsin.store.sql.common.statements import ExecutionUpdate, WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.maintenance.pending_work import list_claim_owners
-from tocsin.store.sql.tables import nodes
+from tocsin.store.sql.nodes.tables import nodes
 
 _RENEW = update(nodes).where(nodes.c.incarnation == bindparam("key"))
 

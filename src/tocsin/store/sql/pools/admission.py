@@ -21,9 +21,11 @@ from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.rows import node_from_row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.monitoring_tables import documents
+from tocsin.store.sql.jobs.tables import job_capabilities, jobs
+from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.pools.backlog import expire_waiters, find_expired
 from tocsin.store.sql.pools.entries import (
     ADMITTED,
@@ -42,7 +44,7 @@ from tocsin.store.sql.pools.entries import (
     load_pools_in_use,
 )
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries
-from tocsin.store.sql.tables import executions, job_capabilities, jobs, nodes
+from tocsin.store.sql.resources.tables import documents
 
 LOCKED_RETRY: Millis = 20
 """The delay before another try if a pool or the head of its queue was locked."""

@@ -8,7 +8,6 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.pools import DEFAULT_MAX_WAIT, Pool, describe_wait
 from tocsin.store.port.pools import SHOWN_HOLDERS
 from tocsin.store.sql.common.rows import load_json
-from tocsin.store.sql.monitoring_tables import documents
 from tocsin.store.sql.pools.entries import (
     IDS,
     IS_POOL,
@@ -20,6 +19,7 @@ from tocsin.store.sql.pools.entries import (
     list_entries,
     load_wait_reason,
 )
+from tocsin.store.sql.resources.tables import documents
 
 _QUEUES = select(entry.namespace, entry.pool).where(NOT_ADMITTED).distinct()
 _LONG_WAITERS = select(entry.job_id).where(OF_POOL, entry.since <= bindparam("by"), WAITS)

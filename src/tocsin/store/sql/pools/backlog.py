@@ -12,6 +12,7 @@ from tocsin.domain.execution import Execution, Reason, State, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.sql.executions.tables import QUEUED, executions
 from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.pools.entries import (
     IDS,
@@ -23,7 +24,6 @@ from tocsin.store.sql.pools.entries import (
     entry,
     execution_column,
 )
-from tocsin.store.sql.tables import QUEUED, executions
 
 _BY = bindparam("by", type_=entry.since.type)
 

@@ -32,10 +32,10 @@ from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import lock_unfinished_executions
-from tocsin.store.sql.monitoring_tables import documents
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries, pool_states
-from tocsin.store.sql.tables import LIVE, executions
+from tocsin.store.sql.resources.tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

@@ -7,9 +7,9 @@ from sqlalchemy import Connection, func, select, update
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.monitoring_tables import documents
 from tocsin.store.sql.pools.entries import AMONG_POOLS, IS_POOL, PoolKey, entry
 from tocsin.store.sql.pools.tables import pool_states
+from tocsin.store.sql.resources.tables import documents
 
 
 def set_paused(conn: Connection, key: PoolKey, *, paused: bool, now: Millis) -> bool:

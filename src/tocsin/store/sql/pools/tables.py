@@ -1,4 +1,4 @@
-"""The tables of pools, following the conventions of ``tables``."""
+"""The tables of pools."""
 
 from sqlalchemy import BigInteger, Boolean, Column, Index, SmallInteger, Table
 

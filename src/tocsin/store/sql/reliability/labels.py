@@ -19,10 +19,10 @@ from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import READ_JOB_COLUMNS, load_json
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitoring_tables import monitors
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.monitors.rows import StructCodec
+from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.reliability.tables import reliability_labels
-from tocsin.store.sql.tables import jobs
 
 _IDS: BindParameter[Sequence[str]] = bindparam("ids", expanding=True)
 _RECURRING_JOBS = select(*(jobs.c[name] for name in READ_JOB_COLUMNS)).where(

@@ -24,7 +24,9 @@ from tocsin.store.sql.common.metadata_keys import get_metadata
 from tocsin.store.sql.common.rows import node_from_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitoring_tables import monitors
+from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.reliability.days import (
     DayRow,
     merge_daily_counts,
@@ -47,7 +49,6 @@ from tocsin.store.sql.reliability.tables import (
     reliability_labels,
 )
 from tocsin.store.sql.reliability.uptime import count_monitor_uptime
-from tocsin.store.sql.tables import executions, nodes
 
 UPTIME_INTERVAL: Millis = 30 * MINUTE
 UPTIME_LAG: Millis = 10 * MINUTE

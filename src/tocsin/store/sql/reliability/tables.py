@@ -1,4 +1,4 @@
-"""The tables of reliability reports, following the conventions of ``sql.tables``."""
+"""The tables of reliability reports."""
 
 from sqlalchemy import BigInteger, Column, Index, Integer, SmallInteger, Table, Text
 

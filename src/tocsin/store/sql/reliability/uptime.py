@@ -12,9 +12,9 @@ from tocsin.domain.monitors.state import Outage, Transition
 from tocsin.domain.reliability.counts import DailyCounts, count_uptime
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitoring_tables import monitors, outages, transitions, watches
 from tocsin.store.sql.monitors.outages import outage_ended_since
 from tocsin.store.sql.monitors.rows import TRANSITION, parse_monitor_retention
+from tocsin.store.sql.monitors.tables import monitors, outages, transitions, watches
 from tocsin.store.sql.reliability.days import merge_daily_counts
 from tocsin.store.sql.reliability.labels import archive_monitor_label
 from tocsin.store.sql.reliability.progress import lock_progress, save_progress

@@ -14,18 +14,16 @@ from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_inc
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
 from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.alerts.signals import lock_incidents
+from tocsin.store.sql.alerts.tables import incidents
 from tocsin.store.sql.calendars.stale_copies import load_open_days, require_current_calendars
 from tocsin.store.sql.calendars.store import require_unused_calendar, update_calendar_users
 from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.common.rows import dump_json, sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import put_if_version
-from tocsin.store.sql.monitoring_tables import (
-    documents,
-    incidents,
-)
 from tocsin.store.sql.pools.tables import pool_buckets, pool_states
 from tocsin.store.sql.reliability.digests import discard_digest_message
+from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.resources.users import (
     load_users,
 )

@@ -20,19 +20,18 @@ from tocsin.store.port.documents import Document, ResourceUser
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.common.rows import job_from_row, sanitize_text
+from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import READ_JOB, STATUS
-from tocsin.store.sql.monitoring_tables import monitors
-from tocsin.store.sql.monitors.rows import try_decode_monitor
-from tocsin.store.sql.monitors.store import FIND_MONITORS
-from tocsin.store.sql.tables import (
-    LIVE,
+from tocsin.store.sql.jobs.tables import (
     NOT_DELETED,
     USES_SECRET,
     USES_SECRET_POSTGRES,
-    executions,
     job_capabilities,
     jobs,
 )
+from tocsin.store.sql.monitors.rows import try_decode_monitor
+from tocsin.store.sql.monitors.store import FIND_MONITORS
+from tocsin.store.sql.monitors.tables import monitors
 
 _HAS_UNFINISHED_RUN = exists().where(executions.c.job_id == jobs.c.id, text(LIVE))
 _CAN_RUN = STATUS.in_([status.value for status in CAN_RUN]) | _HAS_UNFINISHED_RUN

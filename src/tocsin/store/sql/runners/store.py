@@ -22,7 +22,7 @@ from tocsin.store.sql.common.rows import dump_json, load_json, sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_if_new
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
-from tocsin.store.sql.tables import runners
+from tocsin.store.sql.runners.tables import runners
 
 _BY_KEYS = select(runners).where(runners.c.key_hash.in_(bindparam("key_hashes", expanding=True)))
 

@@ -13,9 +13,9 @@ from tocsin.store.port.search import SearchQuery, SearchStore
 from tocsin.store.sql.common.base import StoreBase, read_transaction
 from tocsin.store.sql.common.rows import fold_case, load_json, sanitize_text
 from tocsin.store.sql.common.scans import has_at_most
-from tocsin.store.sql.monitoring_tables import monitor_tags, monitors
+from tocsin.store.sql.jobs.tables import NOT_DELETED, job_tags, jobs
+from tocsin.store.sql.monitors.tables import monitor_tags, monitors
 from tocsin.store.sql.stats.counters import load_storage_usage
-from tocsin.store.sql.tables import NOT_DELETED, job_tags, jobs
 
 TAGS_PER_JOB = 10
 """Tags that a scan reads in the time that it takes to look up those of one job."""

@@ -12,9 +12,7 @@ from tocsin.store.sql.common.base import StoreBase, read_transaction, write_tran
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import put_if_version
-from tocsin.store.sql.tables import (
-    secrets,
-)
+from tocsin.store.sql.secrets.tables import secrets
 
 _MARK = select(
     func.count(), func.coalesce(func.sum(secrets.c.version), 0), func.max(secrets.c.updated_at)

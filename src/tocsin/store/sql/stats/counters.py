@@ -8,7 +8,7 @@ from sqlalchemy import Connection, func, select
 from tocsin.domain.access import DEFAULT_NAMESPACE
 from tocsin.domain.job import JobStatus
 from tocsin.store.port import StorageUsage
-from tocsin.store.sql.tables import counters
+from tocsin.store.sql.stats.tables import counters
 
 BYTES = "bytes"
 EXCUSED = "excused:"

@@ -11,10 +11,12 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.job import Job, JobStatus
 from tocsin.store.sql.common.rows import decode_execution_counts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import READ_JOB
 from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.stats import counters
-from tocsin.store.sql.tables import executions, jobs, tallies, timers
+from tocsin.store.sql.stats.tables import tallies
 
 _FIRST_AND_LAST_NAMESPACE = select(
     select(func.min(jobs.c.namespace)).scalar_subquery(),

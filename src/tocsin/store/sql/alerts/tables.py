@@ -1,120 +1,16 @@
-"""The tables of monitors and alerts, following the conventions of ``tables``.
-
-Internal state is JSON in the ``data`` column; fields that queries need have their own columns.
-"""
+"""The tables of incidents and the outbox."""
 
 from sqlalchemy import (
     BigInteger,
-    Boolean,
     Column,
     Index,
     Integer,
-    LargeBinary,
     Table,
     Text,
 )
 
 from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
-
-# --- monitors -----------------------------------------------------------------------------------
-
-monitors = Table(
-    "monitors",
-    metadata,
-    Column("id", Id, primary_key=True),
-    Column("namespace", Name, nullable=False),
-    Column("name", Name, nullable=False),
-    Column("ping_id", Id, nullable=False),
-    Column("slug", Name, nullable=False),
-    Column("scheduler_id", Name),
-    Column("origin", Text, nullable=False),
-    Column("version", Integer, nullable=False),
-    Column("created_at", BigInteger, nullable=False),
-    Column("updated_at", BigInteger, nullable=False),
-    Column("search", Text, nullable=False),
-    Column("spec", Text, nullable=False),
-    sqlite_with_rowid=False,
-)
-Index("monitors_name", monitors.c.namespace, monitors.c.name, unique=True)
-Index("monitors_ping", monitors.c.ping_id, unique=True)
-Index("monitors_slug", monitors.c.namespace, monitors.c.slug)
-REGISTERED = "scheduler_id IS NOT NULL"
-partial_index(
-    "monitors_scheduler",
-    monitors.c.namespace,
-    monitors.c.scheduler_id,
-    unique=True,
-    where=REGISTERED,
-)
-
-monitor_tags = Table(
-    "monitor_tags",
-    metadata,
-    Column("tag", Name, primary_key=True),
-    Column("monitor_id", Id, primary_key=True),
-    sqlite_with_rowid=False,
-)
-
-CHECK_SCHEDULED = "look_at IS NOT NULL"
-"""Matches monitors and incidents that have a scheduled check."""
-NOT_UP = "health <> 'up'"
-
-# Monitor state, kept apart from the definition because every report changes it.
-watches = Table(
-    "watches",
-    metadata,
-    Column("monitor_id", Id, primary_key=True),
-    Column("health", Text, nullable=False),
-    Column("due_at", BigInteger),
-    Column("look_at", BigInteger),
-    # Total reports received, which determines when to trim history.
-    Column("reports", BigInteger, nullable=False),
-    Column("data", Text, nullable=False),
-    sqlite_with_rowid=False,
-)
-partial_index("watches_look", watches.c.look_at, watches.c.monitor_id, where=CHECK_SCHEDULED)
-partial_index("watches_not_up", watches.c.health, watches.c.monitor_id, where=NOT_UP)
-
-reports = Table(
-    "reports",
-    metadata,
-    Column("monitor_id", Id, primary_key=True),
-    Column("id", Id, primary_key=True),
-    Column("at", BigInteger, nullable=False),
-    Column("said", Text, nullable=False),
-    # The size in bytes of the body in `report_bodies`.
-    Column("size", Integer, nullable=False),
-    Column("data", Text, nullable=False),
-    sqlite_with_rowid=False,
-)
-
-report_bodies = Table(
-    "report_bodies",
-    metadata,
-    Column("monitor_id", Id, primary_key=True),
-    Column("id", Id, primary_key=True),
-    Column("body", LargeBinary, nullable=False),
-)
-
-transitions = Table(
-    "transitions",
-    metadata,
-    Column("monitor_id", Id, primary_key=True),
-    Column("id", Id, primary_key=True),
-    Column("data", Text, nullable=False),
-    sqlite_with_rowid=False,
-)
-
-# Periods in which no node could receive reports.
-outages = Table(
-    "outages",
-    metadata,
-    Column("started_at", BigInteger, primary_key=True, autoincrement=False),
-    Column("ended_at", BigInteger, nullable=False),
-    sqlite_with_rowid=False,
-)
-
-# --- alerts -------------------------------------------------------------------------------------
+from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED
 
 # Deferred signals and pause requests. `at` is roughly the time, strictly increasing per subject.
 signals = Table(
@@ -240,14 +136,6 @@ job_deadlines = Table(
 )
 partial_index("job_deadlines_check", job_deadlines.c.check_at, where=UNCHECKED)
 
-component_problems = Table(
-    "component_problems",
-    metadata,
-    Column("id", Id, primary_key=True),
-    Column("data", Text, nullable=False),
-    sqlite_with_rowid=False,
-)
-
 deliveries = Table(
     "deliveries",
     metadata,
@@ -258,21 +146,15 @@ deliveries = Table(
     sqlite_with_rowid=False,
 )
 
-# --- settings -----------------------------------------------------------------------------------
-
-# Small configuration documents: channels, rules, silences, boards.
-documents = Table(
-    "documents",
+# The unsent messages of jobs with `notify_output`. A row changes only under the incident lock.
+output_messages = Table(
+    "output_messages",
     metadata,
-    Column("kind", Name, primary_key=True),
     Column("namespace", Name, primary_key=True),
-    Column("name", Name, primary_key=True),
-    Column("version", Integer, nullable=False),
-    Column("created_at", BigInteger, nullable=False),
-    Column("updated_at", BigInteger, nullable=False),
-    Column("enabled", Boolean, nullable=False),
+    Column("channel", Name, primary_key=True),
+    Column("execution_id", Id, primary_key=True),
+    Column("job_id", Id, nullable=False),
+    Column("due_at", BigInteger, nullable=False),
+    Column("tries", Integer, nullable=False),
     Column("data", Text, nullable=False),
-    # Encrypted credentials.
-    Column("sealed", Text),
-    sqlite_with_rowid=False,
 )
