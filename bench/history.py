@@ -13,9 +13,9 @@ from tests.support.process import now_ms
 
 from bench.context import Bench
 from bench.report import Figure, Figures
-from tocsin.domain.codec import attempts_to_json
-from tocsin.domain.execution import ResponseExcerpt, State
-from tocsin.domain.planning import plan_fires
+from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.executions.model import ResponseExcerpt, State
+from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.postgres import PostgresStore
 from tocsin.store.sql.common.ids import min_id_at_time

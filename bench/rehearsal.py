@@ -8,7 +8,7 @@ from random import Random
 from bench.context import Bench
 from bench.report import Figure, Figures
 from tocsin.domain.instant import DAY, HOUR, MINUTE, parse_instant
-from tocsin.domain.job import Job, JobSpec, JobStatus
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.rehearsal import ProposedChange, rehearse
 from tocsin.domain.schedule import Cron, Every, Schedule
 from tocsin.domain.targets.http import HttpTarget

@@ -18,12 +18,12 @@ from bench import burst
 from bench.context import Bench
 from bench.nodes import PostgresNode, tree_cpu_seconds
 from bench.report import Figure, Figures
-from tocsin.domain.counters import count_outcomes
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import DAY, MINUTE
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.period import Period
+from tocsin.domain.stats.counters import count_outcomes
 from tocsin.node import databases
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.sql.common.upsert import upsert_rows

@@ -42,7 +42,7 @@ _RECORD_STATEMENTS = "store_results read_minute_counts write_minute_counts set_h
 
 PLACES: Sequence[tuple[str, str, str]] = (
     # stage, module or folder below src/tocsin, functions (none: all that are not named elsewhere)
-    (PLAN, "domain/planning.py", ""),
+    (PLAN, "domain/claims/planning.py", ""),
     (PLAN, "domain/schedule/", ""),
     (CLAIM, "engine/claiming.py", ""),
     (CLAIM, "engine/claim_loops.py", ""),
@@ -62,7 +62,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (BUILD, "delivery/signing.py", ""),
     (BUILD, "delivery/http/wire.py", ""),
     (BUILD, "delivery/http/url.py", ""),
-    (BUILD, "domain/placeholder.py", ""),
+    (BUILD, "domain/calls/placeholders.py", ""),
     (GUARD, "delivery/http/guard.py", ""),
     (WRITE, "delivery/http/connection.py", "exchange"),
     (READ, "delivery/http/connection.py", "data_received"),
@@ -70,7 +70,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (READ, "delivery/http/excerpt.py", ""),
     (CALL, "delivery/", ""),
     (JUDGE, "delivery/deliver.py", "classify_outcome parse_retry_after"),
-    (JUDGE, "domain/settle.py", ""),
+    (JUDGE, "domain/executions/after_attempt.py", ""),
     (RECORD, "engine/recorder.py", ""),
     (RECORD, "store/sql/claims/store.py", "record"),
     (RECORD, "store/sql/claims/duplicate_results.py", ""),

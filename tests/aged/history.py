@@ -9,7 +9,7 @@ from tests.api.harness import JOB, JOBS
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, MINUTE, NOW
-from tocsin.domain.execution import Reason, State, close_execution
+from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.store.sql.all_tables import metadata
 
 QUIET = {"Tocsin-Namespace": "quiet"}

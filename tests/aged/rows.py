@@ -5,7 +5,7 @@ from dataclasses import replace
 from sqlalchemy import select
 
 from tests.support import build
-from tocsin.domain.execution import close_execution
+from tocsin.domain.executions.model import close_execution
 
 
 async def insert(api, table, rows):

@@ -11,7 +11,7 @@ from tests.aged.meter import Meter
 from tests.aged.tables import NOT_AGED
 from tests.support.build import DAY, MINUTE
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.retention import Retention
+from tocsin.domain.executions.retention import Retention
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.sql.all_tables import metadata
 

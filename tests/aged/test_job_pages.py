@@ -9,7 +9,7 @@ from tests.aged.pages import ids, read_pages
 from tests.api.harness import JOB, JOBS
 from tests.support.build import DAY, MINUTE
 from tocsin.domain.instant import format_instant
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import JobSort
 from tocsin.store.sql.jobs import scans
 

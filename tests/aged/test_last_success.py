@@ -11,9 +11,9 @@ from tests.aged.rows import add_ended
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
-from tocsin.domain.execution import Reason, State
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import format_instant
-from tocsin.domain.retention import Retention
 from tocsin.store.sql.common import scans
 from tocsin.store.sql.executions.success_gaps import find_gap, store_gap
 from tocsin.store.sql.executions.tables import executions

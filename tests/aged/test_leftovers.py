@@ -7,8 +7,8 @@ from tests.aged.rows import add_ended, first_row, insert
 from tests.api.harness import JOB
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
-from tocsin.domain.execution import State, execution_id
-from tocsin.domain.hooks import DELIVERY
+from tocsin.domain.executions.model import State, execution_id
+from tocsin.domain.hooks.model import DELIVERY
 from tocsin.domain.instant import format_instant
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.alerts.tables import incident_subjects

@@ -10,9 +10,9 @@ from tests.aged.meter import Meter
 from tests.aged.rows import first_row, insert
 from tests.api.harness import JOBS
 from tests.support.build import DAY, NOW
-from tocsin.domain.execution import execution_id
+from tocsin.domain.executions.model import execution_id
 from tocsin.domain.instant import format_instant
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.services.stats import timeline
 from tocsin.store.port import JobQuery, JobSort
 from tocsin.store.sql.executions import listing

@@ -12,9 +12,9 @@ from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.drive import executions
-from tocsin.domain.execution import Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.model import Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import format_instant
-from tocsin.domain.retention import Retention
 from tocsin.engine.maintenance import retention, rollups
 from tocsin.engine.maintenance.retention import ExecutionRetention
 from tocsin.engine.maintenance.rollups import RollupUpdater

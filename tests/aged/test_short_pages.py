@@ -7,7 +7,7 @@ import pytest
 from tests.aged.history import QUIET, Installation
 from tests.aged.pages import ids, read_pages
 from tests.api.harness import EXECUTIONS
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.executions.model import ErrorKind
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.sql.common import scans
 from tocsin.store.sql.executions import listing

@@ -10,10 +10,10 @@ from tests.api.harness import EXECUTIONS, JOBS, Api, serving
 from tests.support import build
 from tests.support.no_metrics import NoMetrics
 from tests.support.stores import make_store
-from tocsin.domain.execution import ErrorKind, ResponseExcerpt, State, close_execution
+from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt, State, close_execution
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
-from tocsin.domain.planning import plan_fires
 from tocsin.engine.caller import CallResult
 from tocsin.engine.hand_over import DeferredAttemptStarter
 from tocsin.engine.maintenance.deferred import DeferredTimeouts

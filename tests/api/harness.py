@@ -21,10 +21,10 @@ from tocsin.channels.registry import all_kinds, describe_kinds
 from tocsin.cluster.bus import Bus, ChangeEvent, JobsChanged
 from tocsin.delivery.preview import preview_request
 from tocsin.domain.alerts.notification import Notification
-from tocsin.domain.execution import Attempt, Execution
+from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import Attempt, Execution
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.settle import cancellation_reason
 from tocsin.services.access.sign_in import SignInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.container import ChannelDependencies, make_services

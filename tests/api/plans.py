@@ -4,7 +4,7 @@ import random
 import uuid
 
 from tests.api.harness import serving
-from tocsin.domain.resources import KINDS, SECTIONS, plural
+from tocsin.domain.resources.kinds import KINDS, SECTIONS, plural
 from tocsin.store.port import StorageLimits
 
 API = "/api/v1"

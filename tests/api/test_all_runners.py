@@ -6,8 +6,8 @@ import pytest
 
 from tests.api.commands import RUNNERS, lab, quick
 from tests.api.harness import EXECUTIONS, JOBS
+from tocsin.domain.executions.output import MAX_APPEND
 from tocsin.domain.instant import MINUTE, SECOND
-from tocsin.domain.output import MAX_APPEND
 
 __all__ = ["lab", "quick"]
 
@@ -44,7 +44,7 @@ async def test_an_offline_host_delays_no_other_and_is_named_after_a_minute(quick
 
 
 async def test_the_runs_that_wait_for_an_offline_host_are_bounded(quick, monkeypatch):
-    monkeypatch.setattr("tocsin.domain.run_admission.MAX_OPEN_RUNS", 2)
+    monkeypatch.setattr("tocsin.domain.runners.run_admission.MAX_OPEN_RUNS", 2)
     a, _ = await hosts(quick, "skip")
     executions = []
     for _ in range(3):

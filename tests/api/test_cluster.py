@@ -12,10 +12,10 @@ from tests.support import build
 from tests.support.build import MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.api.system.cluster_schemas import EXAMPLE, ClusterOut
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import StoreUnavailable
+from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.instant import format_instant
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.settle import cancellation_reason
 from tocsin.store.port import Claim, Node
 
 CLUSTER = "/api/v1/cluster"

@@ -10,7 +10,7 @@ from tests.api.commands import RUNNERS, FakeRunner, lab, quick
 from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build
 from tocsin.domain.instant import DAY, MINUTE, SECOND
-from tocsin.domain.secrets import SecretNotReadYet
+from tocsin.domain.secrets.references import SecretNotReadYet
 from tocsin.services.secrets.vault import Vault
 
 __all__ = ["lab", "quick"]

@@ -9,10 +9,10 @@ from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import JobsChanged
+from tocsin.domain.calls.status_codes import StatusCodeSet
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import format_instant
-from tocsin.domain.job import Misfire, MisfirePolicy
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.status_codes import StatusCodeSet
+from tocsin.domain.jobs.model import Misfire, MisfirePolicy
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.store.port import StorageLimits
 

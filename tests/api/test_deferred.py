@@ -10,8 +10,8 @@ from tests.api.deferred import BEATING, Lab, NodeDied, lab
 from tests.api.harness import EXECUTIONS, JOB, JOBS, serving
 from tests.support import drive
 from tests.support.stores import InMemory
-from tocsin.domain.deferral import Deferral, OnSilence
-from tocsin.domain.deferred import Phase, WorkerResult, assign_worker, finish, heartbeat
+from tocsin.domain.deferred.attempts import Phase, WorkerResult, assign_worker, finish, heartbeat
+from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.sql.deferred.tables import deferred_attempts

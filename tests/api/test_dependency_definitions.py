@@ -6,7 +6,7 @@ import pytest
 
 from tests.api.dependencies import MONITORS, site
 from tests.api.harness import JOBS
-from tocsin.domain.access import Grant, Role
+from tocsin.domain.access.grants import Grant, Role
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.services.common.scope import CallerScope
 

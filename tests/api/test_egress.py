@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.harness import JOB, JOBS, serving
-from tocsin.domain.egress import EgressRules
+from tocsin.domain.calls.egress import EgressRules
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.store.port import Store
 

@@ -6,7 +6,7 @@ import secrets
 import pytest
 
 from tests.api.commands import RUNNERS, FakeRunner, lab, quick
-from tocsin.domain.access import Action, Grant, Role
+from tocsin.domain.access.grants import Action, Grant, Role
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import HOUR
 from tocsin.services.common.scope import CallerScope

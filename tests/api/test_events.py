@@ -21,7 +21,7 @@ from tocsin.api.events import render
 from tocsin.api.events import routes as route
 from tocsin.api.events.log import TYPES, EventLog, EventSubscription, parse_event_types
 from tocsin.cluster.bus import Bus, CallsStarted, ExecutionsChanged, JobsChanged
-from tocsin.domain.execution import ResponseExcerpt, State
+from tocsin.domain.executions.model import ResponseExcerpt, State
 from tocsin.domain.instant import format_instant
 
 JOB = build.job("report", id="019b5144-0000-7abc-8def-0123456789ab")

@@ -9,7 +9,7 @@ from tests.api.harness import EXECUTIONS, JOBS, Api
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tocsin.cluster.bus import ExecutionsChanged
-from tocsin.domain.execution import (
+from tocsin.domain.executions.model import (
     ResponseExcerpt,
     Timings,
     execution_id,

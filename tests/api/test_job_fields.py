@@ -16,9 +16,9 @@ from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
 from tocsin.cli.jobs.details import print_execution, print_job
 from tocsin.client.definitions import JobFields, job_of
-from tocsin.domain import lifecycle
-from tocsin.domain.codec import STORED_ONLY, spec_from_json, spec_text, spec_to_json
-from tocsin.domain.job import JobSpec
+from tocsin.domain.jobs import lifecycle
+from tocsin.domain.jobs.codec import STORED_ONLY, spec_from_json, spec_text, spec_to_json
+from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.registry import TARGETS
 from tocsin.services.jobs.batches import BulkJobParser

@@ -5,8 +5,8 @@ import pytest
 from tests.api.commands import CommandLab, quick
 from tests.api.harness import JOB, JOBS, serving
 from tests.support.stores import STORES
-from tocsin.domain.keywords import Keywords, KeywordSearch
-from tocsin.domain.output import MAX_APPEND
+from tocsin.domain.executions.keywords import Keywords, KeywordSearch
+from tocsin.domain.executions.output import MAX_APPEND
 
 __all__ = ["quick"]
 

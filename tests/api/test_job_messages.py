@@ -13,10 +13,10 @@ from tocsin.channels.links import format_links
 from tocsin.channels.texts import body_text
 from tocsin.cli.jobs.details import print_execution
 from tocsin.domain.alerts.incident import Link
-from tocsin.domain.execution import ErrorKind
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import ErrorKind
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.targets.http import HttpTarget
 
 __all__ = ["lab", "quick"]

@@ -13,9 +13,9 @@ from tests.api.harness import JOB, JOBS, KEYS
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.api.auth.failure_limiter import FREE_FAILURES, REFILL_INTERVAL
-from tocsin.domain.access import Action, Grant, Role
+from tocsin.domain.access.grants import Action, Grant, Role
+from tocsin.domain.access.keys import Rate, secret_hash
 from tocsin.domain.instant import format_instant
-from tocsin.domain.key import Rate, secret_hash
 from tocsin.services.access.sign_in import CACHE_TTL
 from tocsin.store.port import Store
 

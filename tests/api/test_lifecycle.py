@@ -5,9 +5,9 @@ import pytest
 from tests.api.harness import EXECUTIONS, JOB, JOBS, Api
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tocsin.cluster.bus import ExecutionsChanged
-from tocsin.domain.execution import Reason, State, close_execution
+from tocsin.domain.claims.planning import MAX_FIRES_PER_PLAN
+from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.instant import format_instant
-from tocsin.domain.planning import MAX_FIRES_PER_PLAN
 
 REPORT = f"{JOBS}/report"
 

@@ -8,7 +8,7 @@ import pytest
 from tests.support import build
 from tests.support.build import NOW
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.domain.execution import ErrorKind, Reason, State, TriggerKind
+from tocsin.domain.executions.model import ErrorKind, Reason, State, TriggerKind
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.telemetry.metrics import Metrics
 

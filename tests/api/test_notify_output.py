@@ -8,7 +8,7 @@ from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tocsin.channels.texts import body_text, format_headline
 from tocsin.domain.alerts import run_output
-from tocsin.domain.execution import ResponseExcerpt, State, close_execution
+from tocsin.domain.executions.model import ResponseExcerpt, State, close_execution
 from tocsin.domain.instant import MINUTE, SECOND
 from tocsin.engine.notifier import NotificationError
 

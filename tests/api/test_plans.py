@@ -21,7 +21,7 @@ from tests.api.plans import (
 )
 from tests.support.scale import seeds
 from tests.support.stores import InMemory
-from tocsin.domain.resources import CONFIGURATION_KINDS, plural
+from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, plural
 from tocsin.services.common.documents import DocumentService
 from tocsin.services.resources.planner import Planner
 

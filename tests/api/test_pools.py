@@ -13,7 +13,7 @@ from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build, drive
 from tests.support.build import SECOND
 from tocsin.cluster.bus import WorkDue
-from tocsin.domain.credentials import CAPABILITY
+from tocsin.domain.credentials.model import CAPABILITY
 from tocsin.domain.instant import format_instant
 
 POOLS = "/api/v1/pools"

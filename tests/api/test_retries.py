@@ -7,7 +7,7 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS, Api
 from tests.support.build import HOUR, MINUTE, NOW
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import format_instant
 
 RETRIES = f"{EXECUTIONS}:retry"

@@ -16,7 +16,7 @@ from tests.support.scale import sampled
 from tests.support.stores import InMemory
 from tocsin.api.auth.permissions import public_route
 from tocsin.api.http.routing import Route
-from tocsin.domain.access import ROLE_ACTIONS, Action, Role
+from tocsin.domain.access.grants import ROLE_ACTIONS, Action, Role
 
 PUBLIC = {
     ("GET", "/healthz"),

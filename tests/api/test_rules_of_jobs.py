@@ -7,8 +7,8 @@ import pytest
 from tests.api.harness import Api
 from tests.support import build
 from tocsin.domain.alerts.grouping import JobPauseRequest
-from tocsin.domain.execution import Attempt, ErrorKind, Execution
-from tocsin.domain.settle import settle_attempt
+from tocsin.domain.executions.after_attempt import settle_attempt
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution
 from tocsin.engine.maintenance.overruns import OverrunDetector
 
 

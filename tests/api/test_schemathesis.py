@@ -38,7 +38,7 @@ from tests.api.incidents import fail
 from tests.support import build, scale
 from tests.support.stores import InMemory
 from tocsin.api.http.openapi import openapi_document
-from tocsin.domain.secrets import SIGNING
+from tocsin.domain.secrets.references import SIGNING
 
 API_PATH = "/api/v1"
 

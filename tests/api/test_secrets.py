@@ -10,7 +10,7 @@ import pytest
 from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support.build import DAY, HOUR, SECOND
 from tests.support.stores import InMemory
-from tocsin.domain import secrets
+from tocsin.domain.secrets import references
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 from tocsin.services.secrets.vault import Vault
@@ -305,6 +305,6 @@ async def test_the_first_job_of_a_namespace_makes_its_signing_key(way: str) -> N
                     "POST", f"{JOBS}:batch", status=201, json={"jobs": [JOB]}, headers=namespace
                 )
         kept = [(one.namespace, one.name) for one in await api.store.list_secrets()]
-        assert kept == [("ours", secrets.SIGNING)]
+        assert kept == [("ours", references.SIGNING)]
         await api.ask("POST", JOBS, status=201, json=JOB, headers=namespace)
         assert len(await api.store.list_secrets()) == 1

@@ -12,7 +12,7 @@ from tests.api.job_runs import fire
 from tests.support import build
 from tests.support.build import DAY, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
-from tocsin.domain.execution import Attempt, ErrorKind
+from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.instant import format_instant
 from tocsin.services.stats import job_history
 from tocsin.store.port import Claim

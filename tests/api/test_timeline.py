@@ -8,7 +8,7 @@ from tests.api.harness import JOBS, Api
 from tests.api.job_runs import fire
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, execution, job, new_job
 from tests.support.drive import add, change
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import format_instant
 from tocsin.services.stats import timeline, timeline_rows
 

@@ -10,9 +10,9 @@ from tests.api.commands import RUNNERS, lab, quick
 from tests.api.harness import JOBS
 from tests.support import build
 from tocsin.cluster.bus import CommandsWaiting
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import MINUTE, SECOND
-from tocsin.domain.planning import plan_fires
 
 __all__ = ["lab", "quick"]
 

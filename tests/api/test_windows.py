@@ -14,8 +14,8 @@ from tests.api.single_job import JOB, api
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.delivery.compose import RequestComposer
+from tocsin.domain.claims.clock_rewind import plan_rewind
 from tocsin.domain.instant import format_instant
-from tocsin.domain.rewind import plan_rewind
 
 __all__ = ["api"]
 

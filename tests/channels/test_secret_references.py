@@ -18,7 +18,7 @@ from tocsin.channels.notifier import ChannelNotifier
 from tocsin.channels.port import NotificationError
 from tocsin.channels.registry import all_kinds
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.secret_sources import parse_source_rules
+from tocsin.domain.secrets.external_sources import parse_source_rules
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.services.secrets.readers import FileReader, SourceOutage

@@ -6,7 +6,7 @@ import pytest
 
 from tocsin.channels.port import ChannelKind
 from tocsin.channels.settings import Setting, SettingType, SettingValues
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 
 class Example(ChannelKind):

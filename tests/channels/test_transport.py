@@ -13,7 +13,7 @@ from tocsin.channels.port import NotificationError
 from tocsin.channels.transport import TransportFactory
 from tocsin.delivery.http import AllowAll, EgressGuard, HttpOutcome, HttpRequest
 from tocsin.delivery.signing import SignerCache
-from tocsin.domain.egress import EgressRules
+from tocsin.domain.calls.egress import EgressRules
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 from tocsin.services.secrets.vault import Vault

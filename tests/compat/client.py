@@ -10,9 +10,9 @@ from tests.api.access import Guarded, make_guarded
 from tests.api.harness import Api
 from tests.support.build import NOW
 from tocsin.api.context import CompatConfig
-from tocsin.domain.access import Grant, Role
+from tocsin.domain.access.grants import Grant, Role
+from tocsin.domain.access.keys import ApiKey, secret_hash
 from tocsin.domain.compat import NAMES
-from tocsin.domain.key import ApiKey, secret_hash
 from tocsin.store.port import Store
 
 SECRET = "tcs_standsin_" + "s" * 43

@@ -8,7 +8,7 @@ from tests.api.access import Guarded
 from tests.compat.client import NAMESPACE, Client
 from tests.support import build
 from tests.support.build import HOUR, MINUTE
-from tocsin.domain.execution import ErrorKind, ResponseExcerpt
+from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt
 
 BASE = "/compat/distributed-scheduler/api"
 

@@ -9,7 +9,7 @@ from tests.api.access import Guarded
 from tests.compat.client import NAMESPACE, Client
 from tests.support import build
 from tests.support.build import SECOND
-from tocsin.domain.execution import ErrorKind, Reason, State
+from tocsin.domain.executions.model import ErrorKind, Reason, State
 
 BASE = "/compat/job-scheduler/api"
 

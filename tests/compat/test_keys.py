@@ -14,7 +14,7 @@ from tocsin.api.auth.loopback import LoopbackAuthenticator
 from tocsin.api.auth.rates import RateCounters, parse_rate
 from tocsin.api.context import CompatConfig
 from tocsin.api.http.openapi import openapi_document
-from tocsin.domain.access import Grant, Role
+from tocsin.domain.access.grants import Grant, Role
 from tocsin.domain.compat import NAMES
 
 BASE = "/compat/job-scheduler/api"

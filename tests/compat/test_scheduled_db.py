@@ -12,9 +12,9 @@ from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.delivery.request import CompiledTarget
-from tocsin.domain.access import UNLIMITED
-from tocsin.domain.execution import ErrorKind
-from tocsin.domain.run_values import placeholder_values
+from tocsin.domain.access.grants import UNLIMITED
+from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.stats.cluster import ClusterStatus
 from tocsin.store.port import Claim, StorageLimits

@@ -5,9 +5,9 @@ from typing import Any
 
 from tests.support.build import NOW, execution
 from tests.support.drive import add, change
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.store.port import Store
 from tocsin.store.sql.common.base import StoreBase
 

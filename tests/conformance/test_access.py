@@ -31,12 +31,12 @@ from tests.support.drive import (
     record,
     trigger,
 )
-from tocsin.domain.access import Action, Grant, Role
-from tocsin.domain.audit import Actor, AuditEntry, AuditSubject
+from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
+from tocsin.domain.access.grants import Action, Grant, Role
+from tocsin.domain.access.keys import KeyOrigin
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
-from tocsin.domain.execution import Reason, State
-from tocsin.domain.job import JobStatus
-from tocsin.domain.key import KeyOrigin
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port import AuditQuery, ExecutionQuery, JobBatch, JobQuery, KeyCount, Store
 

@@ -29,11 +29,11 @@ from tests.support.drive import (
     stored,
     trigger,
 )
+from tocsin.domain.claims.planning import MAX_QUEUED_PER_JOB, LiveCounts, OverlapDecision
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.execution import Execution, Reason, State
-from tocsin.domain.job import DeliveryMode, Job, JobStatus, Overlap
-from tocsin.domain.planning import MAX_QUEUED_PER_JOB, LiveCounts, OverlapDecision
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.model import Execution, Reason, State
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Overlap
 from tocsin.store.port import IdempotentRequest, Store
 
 

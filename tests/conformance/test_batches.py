@@ -10,9 +10,15 @@ from sqlalchemy import Connection, select
 
 from tests.support.build import NOW, attempt, execution, job, triggered
 from tests.support.postgres import new_database
-from tocsin.domain.execution import Execution, Reason, ResponseExcerpt, State, close_execution
-from tocsin.domain.planning import Timer
-from tocsin.domain.settle import mark_pending
+from tocsin.domain.claims.planning import Timer
+from tocsin.domain.executions.after_attempt import mark_pending
+from tocsin.domain.executions.model import (
+    Execution,
+    Reason,
+    ResponseExcerpt,
+    State,
+    close_execution,
+)
 from tocsin.store import sqlite
 from tocsin.store.postgres import database
 from tocsin.store.postgres.statements import OPTIMISTIC_INSERT_ROWS, PostgresStatements

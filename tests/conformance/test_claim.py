@@ -42,10 +42,7 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tocsin.domain.errors import LeaseRevoked
-from tocsin.domain.execution import Execution, Reason, State, close_execution, execution_id
-from tocsin.domain.job import DeliveryMode, Job, JobStatus, Misfire, MisfirePolicy, Overlap
-from tocsin.domain.planning import (
+from tocsin.domain.claims.planning import (
     MAX_FIRES_PER_PLAN,
     MAX_QUEUED_PER_JOB,
     ClaimWindow,
@@ -54,7 +51,10 @@ from tocsin.domain.planning import (
     Timer,
     plan_fires,
 )
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.errors import LeaseRevoked
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution, execution_id
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.port import Claim, JobQuery, JobView, NewJob, Store
 

@@ -34,11 +34,11 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tocsin.domain.execution import State
+from tocsin.domain.claims.planning import MAX_FIRES_PER_PLAN
+from tocsin.domain.executions.model import State
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus, Misfire, MisfirePolicy, Overlap
-from tocsin.domain.planning import MAX_FIRES_PER_PLAN
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.jobs.model import Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import Store
 

@@ -15,8 +15,8 @@ from tests.support.drive import (
     trigger,
 )
 from tests.support.printer_target import PrinterTarget
-from tocsin.domain.execution import ErrorKind
-from tocsin.domain.job import Overlap
+from tocsin.domain.executions.model import ErrorKind
+from tocsin.domain.jobs.model import Overlap
 from tocsin.domain.targets import registry
 from tocsin.domain.targets.log import LogTarget
 

@@ -32,7 +32,7 @@ from tests.support.drive import (
     trigger,
 )
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.execution import (
+from tocsin.domain.executions.model import (
     ErrorKind,
     Execution,
     Reason,
@@ -41,9 +41,9 @@ from tocsin.domain.execution import (
     Timings,
     TriggerKind,
 )
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.jobs.model import Job
 from tocsin.store.port import ExecutionQuery, NewJob, Store
 
 # --- one execution ------------------------------------------------------------------------------

@@ -7,7 +7,7 @@ import pytest
 from tests.support.build import NO_LIMITS, every, job, new_job, request
 from tests.support.drive import add, jobs, view
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.store.port import CreateOutcome, IdempotentRequest, JobBatch, StorageLimits, Store
 
 

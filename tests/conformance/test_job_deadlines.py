@@ -6,9 +6,9 @@ from tests.conformance.rows import sql
 from tests.support import build, drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tocsin.domain.alerts.incident import Trouble
-from tocsin.domain.execution import Reason
-from tocsin.domain.job import Misfire, Overlap
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.model import Reason
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import Misfire, Overlap
 
 SLOW_RETRIES = RetryPolicy(max_attempts=100, initial=5 * MINUTE)
 

@@ -16,10 +16,10 @@ from tests.support.build import (
     succeed,
 )
 from tests.support.drive import add
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import CapacityExceeded
-from tocsin.domain.job import JobStatus
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import JobBatch
 
 

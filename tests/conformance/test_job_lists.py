@@ -31,9 +31,9 @@ from tests.support.drive import (
     rescue_all,
 )
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.execution import Reason, State
-from tocsin.domain.job import DeliveryMode, JobStatus
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, JobStatus
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import JobQuery, JobSort, JobView, NewJob, Store
 

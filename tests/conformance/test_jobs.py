@@ -43,8 +43,8 @@ from tests.support.scale import scaled
 from tests.support.stores import make_store
 from tests.support.strategies import specs
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
-from tocsin.domain.execution import Reason, State
-from tocsin.domain.job import JobSpec, JobStatus, Overlap
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.jobs.model import JobSpec, JobStatus, Overlap
 from tocsin.store.port import JobView, NewJob, StorageLimits, Store
 
 # --- create and read ----------------------------------------------------------------------------

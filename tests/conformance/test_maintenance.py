@@ -38,12 +38,12 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tocsin.domain.counters import ExecutionCounters
-from tocsin.domain.execution import Execution, Reason, State
+from tocsin.domain.executions.model import Execution, Reason, State
+from tocsin.domain.executions.retention import Retention
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import DeliveryMode, Job, JobStatus, Misfire, MisfirePolicy, Overlap
-from tocsin.domain.retention import Retention
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Misfire, MisfirePolicy, Overlap
+from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.store.port import IdempotentRequest, Store
 
 FAR = NOW + 3_650 * DAY

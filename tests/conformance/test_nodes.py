@@ -36,10 +36,10 @@ from tests.support.drive import (
     trigger,
 )
 from tocsin.domain.errors import LeaseRevoked
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State
-from tocsin.domain.job import DeliveryMode, Job, Overlap
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.settle import mark_pending
+from tocsin.domain.executions.after_attempt import mark_pending
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.port import Store
 

@@ -13,11 +13,11 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tests.support.monitors import report
 from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.domain.job import DeliveryMode, Misfire, MisfirePolicy
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, Misfire, MisfirePolicy
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import ReportStatus
-from tocsin.domain.retry import RetryPolicy
 from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.store.sql.alerts import transactions
 

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 from tests.support.build import NO_LIMITS, NOW, changed, job
 from tests.support.drive import add
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 
 
 async def test_pauses_are_stored_and_listed_when_they_have_ended(store):

@@ -18,10 +18,10 @@ from tests.support.build import (
 )
 from tests.support.drive import add, claim, claim_all, claim_one, record, trigger
 from tests.support.pools import put_pool
-from tocsin.domain.execution import Reason, State
-from tocsin.domain.job import Overlap
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.settle import settle_attempt
+from tocsin.domain.executions.after_attempt import settle_attempt
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import Overlap
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.pools import PoolUsage
 from tocsin.store.sql.pools import admission, backlog

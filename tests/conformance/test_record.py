@@ -33,7 +33,7 @@ from tests.support.drive import (
     view,
 )
 from tocsin.domain.errors import LeaseRevoked
-from tocsin.domain.execution import (
+from tocsin.domain.executions.model import (
     Execution,
     Reason,
     ResponseExcerpt,
@@ -41,8 +41,8 @@ from tocsin.domain.execution import (
     Timings,
     close_execution,
 )
-from tocsin.domain.job import Job, JobStatus, Overlap
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import Job, JobStatus, Overlap
 from tocsin.store.port import Claim, Store
 
 

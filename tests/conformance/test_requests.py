@@ -8,7 +8,7 @@ import pytest
 from tests.support.build import NO_LIMITS, NOW, job, new_job, request, triggered
 from tests.support.drive import add, executions, jobs, trigger
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
-from tocsin.domain.job import Job, Overlap
+from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port import IdempotentRequest, Store
 
 

@@ -2,8 +2,8 @@
 
 from tests.support.build import MINUTE, NOW, execution, job, timer, triggered
 from tests.support.drive import add, by_overlap, change, claim, join, trigger
-from tocsin.domain.execution import Reason, State, TriggerKind
-from tocsin.domain.job import Overlap
+from tocsin.domain.executions.model import Reason, State, TriggerKind
+from tocsin.domain.jobs.model import Overlap
 from tocsin.store.port.executions import KnownRetries
 
 

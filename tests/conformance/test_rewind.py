@@ -37,8 +37,8 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State
-from tocsin.domain.job import JobStatus, Misfire, MisfirePolicy, Overlap
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
+from tocsin.domain.jobs.model import JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.schedule import Every
 from tocsin.store.port import Store
 

@@ -7,7 +7,7 @@ from typing import Any
 
 from tests.support.build import NO_LIMITS, NOW, URL, job
 from tests.support.drive import add, user_names
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.targets.http import BearerAuth, BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.port import Store, StoredSecret

@@ -7,8 +7,8 @@ import pytest
 from tests.conformance.rows import ended, history
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every, execution, job, triggered
 from tests.support.drive import add, change, claim_one, delete, join, pause, trigger
-from tocsin.domain.execution import State
-from tocsin.domain.job import JobStatus
+from tocsin.domain.executions.model import State
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import JobQuery, Store
 
 

@@ -5,7 +5,7 @@ from typing import Any
 from tests.support.build import NOW, SECOND, at, job, triggered
 from tests.support.drive import add, claim, join, trigger
 from tests.support.pools import put_pool
-from tocsin.domain.job import DeliveryMode, Job, Overlap
+from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import Store
 

@@ -14,8 +14,8 @@ from botocore.retries.standard import ThrottledRetryableChecker, TransientRetrya
 from tests.credentials.conftest import save, secret
 from tests.queues.jobs import error_kinds, run
 from tests.support.service import Answer
-from tocsin.domain.aws import equivalent_status
-from tocsin.domain.credentials import Credential
+from tocsin.domain.calls.aws import equivalent_status
+from tocsin.domain.credentials.model import Credential
 
 THROWN = Answer(
     200, {"errorMessage": "boom", "errorType": "TypeError"}, {"X-Amz-Function-Error": "Unhandled"}

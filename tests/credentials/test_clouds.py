@@ -11,7 +11,7 @@ import pytest
 from tests.credentials.conftest import call, save, secret
 from tests.support.moto import moto_server
 from tests.support.service import Answer
-from tocsin.domain.credentials import Credential
+from tocsin.domain.credentials.model import Credential
 
 
 @pytest.mark.parametrize("account", ["key@example.com", "node@example.com"])

@@ -16,10 +16,10 @@ from tests.e2e.watched import Watching
 from tests.support import build
 from tests.support.process import now_ms
 from tocsin.cluster.bus import Bus
-from tocsin.domain.execution import Attempt, ErrorKind, ResponseExcerpt, Timings
+from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.executions.after_attempt import cancellation_reason, settle_attempt
+from tocsin.domain.executions.model import Attempt, ErrorKind, ResponseExcerpt, Timings
 from tocsin.domain.instant import DAY, HOUR, MINUTE, Millis
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.settle import cancellation_reason, settle_attempt
 from tocsin.node import databases
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.jobs.definitions import JobDefaults

@@ -30,7 +30,7 @@ from tests.support.scale import sampled
 from tests.support.stores import InMemory
 from tocsin.channels.email_message import build_email, parse_address
 from tocsin.cli.main import app
-from tocsin.domain.execution import ErrorKind, ResponseExcerpt
+from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt
 from tocsin.domain.targets.registry import TARGETS
 
 REQUESTS = {"url": JOB["target"], "log": {"log": "hello"}} | {

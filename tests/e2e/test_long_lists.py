@@ -22,7 +22,7 @@ from tests.e2e.conftest import Visit, VisitFactory, running, type_at_once
 from tests.support.masses import FEW, fill
 from tests.support.process import Tocsin, now_ms
 from tests.support.scale import sampled
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 
 MANY = 20_000
 SOME = 1_000

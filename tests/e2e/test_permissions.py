@@ -16,7 +16,7 @@ from tests.e2e.conftest import ROOT, Visit
 from tests.support.process import wait_until
 from tocsin.api.app import create_api
 from tocsin.api.auth.permissions import RoutePermission, get_route_permission
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 
 ACTIONS = ("trigger", "pause", "resume", "retry", "cancel", "acknowledge", "define", "admin")
 KEYS = [

@@ -10,7 +10,7 @@ from playwright.sync_api import Locator, expect
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.layout import wait_for_transitions
 from tests.support.process import Tocsin
-from tocsin.domain.resources import SECTIONS
+from tocsin.domain.resources.kinds import SECTIONS
 
 BODY = {"channel": 1234567890123456789, "price": 1.0, "none": None}
 

@@ -3,8 +3,8 @@
 import time
 
 from tests.support.build import DAY, NOW, execution
-from tocsin.domain.execution import Execution, State, close_execution
-from tocsin.domain.job import Job
+from tocsin.domain.executions.model import Execution, State, close_execution
+from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.ids import min_id_at_time
 
 OLD = NOW - 40 * DAY

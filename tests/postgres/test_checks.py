@@ -18,9 +18,9 @@ from tests.support.postgres import shared_server
 from tests.support.process import WAIT_TIMEOUT
 from tocsin.cli.main import run
 from tocsin.cluster.bus import Bus
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import SchemaMismatch
 from tocsin.domain.instant import DAY
-from tocsin.domain.planning import plan_fires
 from tocsin.engine.lease import Lease
 from tocsin.engine.recorder import Recorder
 from tocsin.node import databases

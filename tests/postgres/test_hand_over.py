@@ -8,9 +8,9 @@ from tests.postgres.waiting import Held, until_waiting
 from tests.support import drive
 from tests.support.build import NOW, SECOND, every, job
 from tests.support.process import WAIT_TIMEOUT, wait_until
-from tocsin.domain.deferred import Phase, new_attempt
-from tocsin.domain.execution import Reason, State
-from tocsin.domain.runners import Runner, RunnerHost
+from tocsin.domain.deferred.attempts import Phase, new_attempt
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.runners.model import Runner, RunnerHost
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.store.port.deferred import RunRequest
 from tocsin.store.postgres import PostgresStore

@@ -12,7 +12,7 @@ from tests.postgres.waiting import Held, until_waiting
 from tests.support.build import MINUTE, NOW, claim_request, job, node, succeed
 from tests.support.drive import add, claim_all, claim_one, record
 from tocsin.domain.errors import LeaseRevoked
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.store.postgres import PostgresStore
 
 pytestmark = pytest.mark.needs("postgres")

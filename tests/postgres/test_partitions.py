@@ -20,8 +20,8 @@ from tests.support.build import DAY, HOUR, NOW, current_node, execution, job, no
 from tests.support.drive import add, claim, executions, record
 from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import TriggerKind
-from tocsin.domain.retention import Retention
+from tocsin.domain.executions.model import TriggerKind
+from tocsin.domain.executions.retention import Retention
 from tocsin.store.postgres import partitions
 from tocsin.store.transfer.endpoints import PostgresEndpoint
 

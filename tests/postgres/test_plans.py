@@ -29,10 +29,10 @@ from tests.support.build import request as keyed
 from tests.support.drive import by_overlap
 from tests.support.one_connection import Within
 from tests.support.postgres import new_database
-from tocsin.domain.execution import Reason, State, close_execution
-from tocsin.domain.job import JobStatus, Overlap
-from tocsin.domain.planning import build_timer, plan_fires
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.claims.planning import build_timer, plan_fires
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import Reason, State, close_execution
+from tocsin.domain.jobs.model import JobStatus, Overlap
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
 from tocsin.store.postgres import database
 from tocsin.store.postgres.database import make_engine, transaction

@@ -34,12 +34,12 @@ from tests.support.build import (
 )
 from tests.support.drive import add, claim, claim_all, executions, join, record, rescue_all, trigger
 from tests.support.scale import seeds
-from tocsin.domain.counters import ExecutionCounters
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import CapacityExceeded, StoreUnavailable
-from tocsin.domain.execution import Execution, Reason, State
-from tocsin.domain.job import Job, JobStatus, Overlap
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.model import Execution, Reason, State
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import Job, JobStatus, Overlap
+from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.store.port import Claim, IdempotentRequest, NewJob, StorageLimits
 from tocsin.store.postgres import PostgresStore
 from tocsin.store.postgres.database import begin_write_sql, make_engine, transaction

@@ -6,8 +6,8 @@ import threading
 import psycopg
 
 from tests.support.process import WAIT_TIMEOUT, wait_until
-from tocsin.domain.job import Job
-from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
+from tocsin.domain.claims.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
+from tocsin.domain.jobs.model import Job
 
 _WAITING = """
     SELECT count(*) FROM pg_stat_activity

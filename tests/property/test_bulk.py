@@ -8,9 +8,9 @@ from hypothesis import strategies as st
 from tests.support.build import NOW
 from tests.support.scale import examples
 from tests.support.strategies import json_values, texts
-from tocsin.domain import lifecycle
-from tocsin.domain.egress import EgressRules
+from tocsin.domain.calls.egress import EgressRules
 from tocsin.domain.errors import FieldProblem, InvalidInput
+from tocsin.domain.jobs import lifecycle
 from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.store.port import NewJob

@@ -10,10 +10,7 @@ from hypothesis import strategies as st
 from tests.support.build import NOW, job
 from tests.support.scale import examples
 from tests.support.strategies import intervals
-from tocsin.domain.execution import Execution, Reason, State, execution_id
-from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
-from tocsin.domain.job import Job, Misfire, MisfirePolicy, Overlap
-from tocsin.domain.planning import (
+from tocsin.domain.claims.planning import (
     MAX_FIRES_PER_PLAN,
     MAX_QUEUED_PER_JOB,
     ClaimWindow,
@@ -25,6 +22,9 @@ from tocsin.domain.planning import (
     first_timer,
     plan_fires,
 )
+from tocsin.domain.executions.model import Execution, Reason, State, execution_id
+from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
+from tocsin.domain.jobs.model import Job, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.schedule import At, Cron, Every, Schedule
 from tocsin.domain.schedule.kinds import ScheduleKind
 

@@ -4,8 +4,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.scale import examples
+from tocsin.domain.executions.retry_policy import RETRY_AFTER_BOUND, RetryPolicy
 from tocsin.domain.instant import DAY
-from tocsin.domain.retry import RETRY_AFTER_BOUND, RetryPolicy
 
 policies = st.builds(
     RetryPolicy,

@@ -6,10 +6,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.build import DAY, MINUTE, NOW, cron, every, job, timer, window
-from tocsin.domain.execution import Execution, State
-from tocsin.domain.job import Misfire, MisfirePolicy
-from tocsin.domain.planning import LiveCounts, plan_fires
-from tocsin.domain.rewind import plan_rewind
+from tocsin.domain.claims.clock_rewind import plan_rewind
+from tocsin.domain.claims.planning import LiveCounts, plan_fires
+from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.jobs.model import Misfire, MisfirePolicy
 
 schedules = st.integers(1, 600).map(lambda minutes: every(minutes * MINUTE)) | st.sampled_from(
     [cron("* * * * *"), cron("0 9 * * *", "Europe/Berlin"), cron("*/7 8-17 * * *")]

@@ -8,8 +8,8 @@ from urllib.parse import quote, quote_plus
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from tocsin.domain.secret_forms import _TOKEN, _escaped_forms
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.secrets.encodings import _TOKEN, _escaped_forms
+from tocsin.domain.secrets.value_masking import Mask
 
 
 class Careful(Mask):

@@ -8,7 +8,7 @@ import re
 from pydantic import TypeAdapter
 
 from tocsin.channels.registry import all_kinds
-from tocsin.domain.retry import NETWORK_KINDS
+from tocsin.domain.executions.retry_policy import NETWORK_KINDS
 from tocsin.domain.schedule import KIND_NAMES
 from tocsin.services.jobs.targets.registry import SCHEMAS
 

@@ -12,7 +12,7 @@ from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import DAY, HOUR, NOW
 from tests.support.stores import InMemory
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.retry_policy import RetryPolicy
 
 URL = "/api/v1/reliability"
 WEEK = {"from": "2026-01-05", "to": "2026-01-08"}

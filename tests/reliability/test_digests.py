@@ -13,7 +13,7 @@ from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.channels.texts import body_text, format_headline
 from tocsin.channels.webhook import build_payload
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.engine.maintenance.digests import DigestScheduler
 from tocsin.engine.notifier import NotificationError
 from tocsin.store.port import Store

@@ -19,10 +19,10 @@ from tocsin.cluster.messages import (
     encode_message_prefix,
 )
 from tocsin.domain.alerts.lifecycle import acknowledge_incident
-from tocsin.domain.counters import ExecutionCounters, lateness
-from tocsin.domain.execution import Reason, State, close_execution
-from tocsin.domain.job import Overlap
-from tocsin.domain.missed_runs import count_missed
+from tocsin.domain.executions.missed_runs import count_missed
+from tocsin.domain.executions.model import Reason, State, close_execution
+from tocsin.domain.jobs.model import Overlap
+from tocsin.domain.stats.counters import ExecutionCounters, lateness
 from tocsin.store.port import Store
 
 URL = "/api/v1/reliability"

@@ -14,12 +14,12 @@ from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.lifecycle import acknowledge_incident
+from tocsin.domain.claims.clock_rewind import plan_rewind
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.period import Period
 from tocsin.domain.reliability.report import ReliabilityQuery
 from tocsin.domain.reliability.subjects import MAX_GROUPS
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.rewind import plan_rewind
 from tocsin.store.port import Store
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.reliability.days import merge_daily_counts, read_daily_counts

@@ -9,8 +9,8 @@ from tests.simulation.copies.acts import fact, facts, write
 from tests.simulation.copies.cluster import Cluster, scenario
 from tests.support import build, drive
 from tests.support.build import HOUR, NOW, job
-from tocsin.domain.deferral import Deferral
-from tocsin.domain.deferred import new_attempt
+from tocsin.domain.deferred.attempts import new_attempt
+from tocsin.domain.deferred.settings import Deferral
 from tocsin.domain.errors import (
     NotFound,
     NotLeader,

@@ -17,7 +17,7 @@ from tests.support.replicas import STEADY, command
 from tests.support.service import SIGNING_KEY, Answer, answering
 from tests.support.vault import running_vault
 from tocsin.domain.extras import MissingExtra
-from tocsin.domain.secret_sources import SecretSource
+from tocsin.domain.secrets.external_sources import SecretSource
 from tocsin.node.external_secrets import make_external_secrets
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.readers import SourceOutage

@@ -8,7 +8,7 @@ from tests.support.process import wait_until
 from tests.support.refused import REFUSED
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
-from tocsin.domain.resources import KINDS, plural
+from tocsin.domain.resources.kinds import KINDS, plural
 from tocsin.domain.targets.registry import TARGETS
 
 MARK = "hunt3d"

@@ -6,8 +6,8 @@ from concurrent.futures import Future
 import pytest
 
 from tests.support.engine_lab import play
-from tocsin.domain.secret_sources import SecretSource, parse_source_rules
-from tocsin.domain.secrets import SecretNotReadYet, SecretUnavailable
+from tocsin.domain.secrets.external_sources import SecretSource, parse_source_rules
+from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
 from tocsin.services.secrets import external
 from tocsin.services.secrets.readers import SourceError, SourceOutage
 

@@ -11,7 +11,8 @@ from dataclasses import dataclass, replace
 from tests.simulation.receiver import Call
 from tests.simulation.state import Commit
 from tests.simulation.world import World
-from tocsin.domain.execution import (
+from tocsin.domain.claims.planning import MAX_QUEUED_PER_JOB
+from tocsin.domain.executions.model import (
     ErrorKind,
     Execution,
     Reason,
@@ -20,8 +21,7 @@ from tocsin.domain.execution import (
     execution_id,
 )
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import DeliveryMode, Job, JobStatus, MisfirePolicy, Overlap
-from tocsin.domain.planning import MAX_QUEUED_PER_JOB
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, MisfirePolicy, Overlap
 
 Check = Callable[[World], Iterator[str]]
 

@@ -4,7 +4,7 @@ from collections import Counter
 from typing import Any
 
 from tests.simulation.world import World
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import format_instant
 
 URL = {"url": "http://target.example/"}

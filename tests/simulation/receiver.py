@@ -6,7 +6,7 @@ from collections.abc import Callable, Coroutine
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from tocsin.domain.execution import Attempt, ErrorKind
+from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.caller import CallCallback, CallHandle, CallResult

@@ -12,8 +12,8 @@ from tests.simulation.definitions import URL, at, every, states
 from tests.simulation.faults import Fate
 from tests.simulation.world import SimNode, World
 from tests.support.virtual_loop import Process
-from tocsin.domain.execution import State
-from tocsin.domain.job import Job
+from tocsin.domain.executions.model import State
+from tocsin.domain.jobs.model import Job
 
 TOO_SLOW = "the database responded too slowly to compare clocks: round trip 350 ms, at most 200 ms"
 

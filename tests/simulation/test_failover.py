@@ -10,7 +10,7 @@ from tests.simulation.receiver import OK, Behaviour
 from tests.simulation.world import World
 from tests.support.scale import scaled
 from tests.support.virtual_loop import Process
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import format_instant
 
 AT_MOST = 6.0

@@ -8,9 +8,9 @@ import pytest
 from tests.simulation.definitions import URL, at, every, states
 from tests.simulation.receiver import OK
 from tests.simulation.world import World
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import DAY, HOUR, format_instant
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.engine import recorder
 
 YEARS = 3_653 * DAY

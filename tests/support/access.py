@@ -5,9 +5,9 @@ from typing import Any
 from uuid import NAMESPACE_URL, uuid5
 
 from tests.support.build import HOUR, NOW
-from tocsin.domain.access import Grant, Role
-from tocsin.domain.audit import SYSTEM, AuditEntry, AuditSubject
-from tocsin.domain.key import ApiKey, Session, secret_hash
+from tocsin.domain.access.audit import SYSTEM, AuditEntry, AuditSubject
+from tocsin.domain.access.grants import Grant, Role
+from tocsin.domain.access.keys import ApiKey, Session, secret_hash
 from tocsin.services.common.ids import Uuid7
 
 _numbers = itertools.count()

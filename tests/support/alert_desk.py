@@ -15,7 +15,7 @@ from tocsin.domain.alerts.policy import FOREVER, Rule, Silence
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.change import apply_edit, initial_state, pause
 from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.model import Monitor

@@ -5,7 +5,9 @@ from dataclasses import replace
 from typing import Any
 from uuid import NAMESPACE_URL, uuid5
 
-from tocsin.domain.execution import (
+from tocsin.domain.claims.planning import MAX_FIRES_PER_PLAN, ClaimWindow, Timer, first_timer
+from tocsin.domain.executions.after_attempt import settle_attempt
+from tocsin.domain.executions.model import (
     Attempt,
     ErrorKind,
     Execution,
@@ -13,13 +15,11 @@ from tocsin.domain.execution import (
     TriggerKind,
     execution_id,
 )
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.formats import current_format
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
-from tocsin.domain.job import Job, JobSpec, JobStatus
-from tocsin.domain.planning import MAX_FIRES_PER_PLAN, ClaimWindow, Timer, first_timer
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.schedule import At, Cron, Every, Schedule
-from tocsin.domain.settle import settle_attempt
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.port import Claim, ClaimRequest, IdempotentRequest, NewJob, Node, StorageLimits

@@ -13,10 +13,8 @@ from tests.support.build import (
     node,
     timer,
 )
-from tocsin.domain.execution import Execution, Reason
-from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.planning import (
+from tocsin.domain.claims.clock_rewind import RewindPlan, plan_rewind
+from tocsin.domain.claims.planning import (
     ClaimWindow,
     FirePlan,
     LiveCounts,
@@ -25,8 +23,10 @@ from tocsin.domain.planning import (
     apply_overlap_policy,
     plan_fires,
 )
-from tocsin.domain.rewind import RewindPlan, plan_rewind
-from tocsin.domain.settle import cancellation_reason, rescue_execution
+from tocsin.domain.executions.after_attempt import cancellation_reason, rescue_execution
+from tocsin.domain.executions.model import Execution, Reason
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import (
     Claim,
     ClaimResult,

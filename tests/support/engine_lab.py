@@ -8,9 +8,9 @@ from typing import Any, TypeVar
 from tests.support.build import NOW, attempt, execution, job, spec
 from tests.support.virtual_loop import VirtualLoop
 from tocsin.cluster.bus import Bus, CallsStarted, ChangeEvent
-from tocsin.domain.execution import ErrorKind, Execution, State
+from tocsin.domain.executions.model import ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.caller import CallCallback, CallHandle, CallResult, NotStarted, WaitForSecrets
 from tocsin.engine.dispatch import Dispatcher

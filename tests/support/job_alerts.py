@@ -7,8 +7,8 @@ from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import MINUTE, SECOND
 from tocsin.channels import texts
-from tocsin.domain.execution import ErrorKind
-from tocsin.domain.settle import settle_attempt
+from tocsin.domain.executions.after_attempt import settle_attempt
+from tocsin.domain.executions.model import ErrorKind
 from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.services.common.scope import CallerScope
 

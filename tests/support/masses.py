@@ -11,9 +11,9 @@ from collections.abc import Iterator
 from sqlalchemy import create_engine, insert
 
 from tests.support import build
-from tocsin.domain.execution import Execution, Reason, State
+from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import DAY, HOUR, MINUTE, Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.node import databases
 from tocsin.store.port import NewJob

@@ -10,9 +10,9 @@ from typing_extensions import TypedDict
 
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.executors.registry import EXECUTORS
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.calls.placeholders import Template
+from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.formats import FEATURES, Feature, current_format
-from tocsin.domain.placeholder import Template
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import TARGETS
 from tocsin.services.jobs.targets.base import TargetSchema, target_problem

@@ -8,7 +8,7 @@ from typing import Any
 
 from tests.support.consensus import MemoryConsensus
 from tests.support.copies import first_copy, found, quick_folder, rebuilt, rows_of
-from tocsin.domain import settle
+from tocsin.domain.executions import after_attempt
 from tocsin.store.replicated.replica import Replica
 from tocsin.store.replicated.status import ReplicaOptions
 from tocsin.store.replicated.store import ReplicatedStore
@@ -53,7 +53,7 @@ class ComparedStore(ReplicatedStore):
 
     async def record(self, *given: Any, now: int, cancel_check: Any) -> Any:
         """Only the engine's ``void`` can be passed on."""
-        kind = ReplicatedStore if cancel_check is settle.cancellation_reason else SqlStore
+        kind = ReplicatedStore if cancel_check is after_attempt.cancellation_reason else SqlStore
         return await kind.record(self, *given, now=now, cancel_check=cancel_check)
 
     async def defer_attempts(self, incarnation: str, attempts: Any, requests: Any = ()) -> Any:

@@ -17,7 +17,7 @@ from urllib.parse import parse_qsl, urlsplit
 from tests.support.slack_blocks import look, mentioned, read_markup, refusals
 from tocsin.channels.port import Transport
 from tocsin.delivery.http import EgressGuard, HttpClient
-from tocsin.domain.egress import EgressRules
+from tocsin.domain.calls.egress import EgressRules
 
 TOKEN = "xoxb-1-test"
 HOOK = "/services/T0000001/B0000001/secret"

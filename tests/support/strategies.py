@@ -5,13 +5,19 @@ from typing import Any
 
 from hypothesis import strategies as st
 
+from tocsin.domain.calls.status_codes import StatusCodeSet
 from tocsin.domain.duration import MAX_DURATION
-from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
+from tocsin.domain.executions.model import (
+    Attempt,
+    ErrorKind,
+    RedirectStep,
+    ResponseExcerpt,
+    Timings,
+)
+from tocsin.domain.executions.retry_policy import NETWORK_KINDS, RetryPolicy
 from tocsin.domain.instant import DAY, HOUR, MAX_INSTANT, MINUTE, SECOND
-from tocsin.domain.job import DeliveryMode, JobSpec, Misfire, MisfirePolicy, Overlap
-from tocsin.domain.retry import NETWORK_KINDS, RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.schedule import At, Cron, Every, Schedule
-from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget

@@ -6,7 +6,7 @@ from typing import Any
 from tests.support.alert_desk import delivered
 from tests.support.build import HOUR, MINUTE, NO_LIMITS, NOW, at, every, job
 from tests.support.monitors import monitor, report
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.change import initial_state
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.ingest import apply_report

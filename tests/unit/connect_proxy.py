@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from hostile_server import HostileServer, Peer
 
-from tocsin.domain.proxy import ProxyRules
+from tocsin.domain.calls.proxy import ProxyRules
 
 SECRET = "geh3im"
 LOGIN = f"ops:{SECRET}"

@@ -4,7 +4,7 @@ import itertools
 
 import pytest
 
-from tocsin.domain.access import (
+from tocsin.domain.access.grants import (
     ALL_NAMESPACES,
     ROLE_ACTIONS,
     UNLIMITED,
@@ -13,7 +13,7 @@ from tocsin.domain.access import (
     Role,
     is_namespace,
 )
-from tocsin.domain.key import ApiKey, KeyStatus, secret_hash
+from tocsin.domain.access.keys import ApiKey, KeyStatus, secret_hash
 
 TAGS = (None, frozenset[str](), frozenset({"a"}), frozenset({"a", "b"}))
 ACTIONS = (None, frozenset({Action.READ}), frozenset({Action.READ, Action.DEFINE}))

@@ -12,8 +12,8 @@ from tocsin.channels.texts import body_text
 from tocsin.domain.alerts.incident import Closing, Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.lifecycle import close_manually
 from tocsin.domain.alerts.policy import SubjectSelector
-from tocsin.domain.execution import ResponseExcerpt
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.model import ResponseExcerpt
+from tocsin.domain.executions.retry_policy import RetryPolicy
 
 
 @pytest.fixture

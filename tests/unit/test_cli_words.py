@@ -6,7 +6,7 @@ from pathlib import Path
 
 import tocsin.cli
 from tocsin.cli.display.output import format_state
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 
 RETIRED = re.compile(
     r"\b(fire[sd]?|firing|pending|claimed|tries|lateness|held|trials?|reliability reports?)\b",

@@ -36,8 +36,8 @@ from tocsin.cluster.messages import (
     encode_message_prefix,
 )
 from tocsin.cluster.relay import MAX_WAITING, SUBSCRIPTION_TTL, Relay
-from tocsin.domain.execution import Attempt, ErrorKind, Execution, State
-from tocsin.domain.job import Job
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, State
+from tocsin.domain.jobs.model import Job
 
 JOB = build.job("report")
 instants = st.integers(0, 2**47)

@@ -14,7 +14,17 @@ from tests.support.scale import examples
 from tests.support.strategies import attempts, specs
 
 from tocsin.domain.alerts.incident import Link
-from tocsin.domain.codec import (
+from tocsin.domain.calls.status_codes import StatusCodeSet
+from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.executions.model import (
+    Attempt,
+    ErrorKind,
+    RedirectStep,
+    ResponseExcerpt,
+    Timings,
+)
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.codec import (
     STORED_ONLY,
     attempts_from_json,
     attempts_to_json,
@@ -22,12 +32,8 @@ from tocsin.domain.codec import (
     spec_text,
     spec_to_json,
 )
-from tocsin.domain.dependencies.model import Parent
-from tocsin.domain.execution import Attempt, ErrorKind, RedirectStep, ResponseExcerpt, Timings
-from tocsin.domain.job import JobSpec, Misfire, MisfirePolicy
-from tocsin.domain.parameters import Parameter
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.status_codes import StatusCodeSet
+from tocsin.domain.jobs.model import JobSpec, Misfire, MisfirePolicy
+from tocsin.domain.jobs.parameters import Parameter
 from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.sql.common.rows import load_json

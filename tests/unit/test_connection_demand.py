@@ -9,7 +9,7 @@ from tests.support.engine_lab import ManualClock
 
 from tocsin.delivery.demand import SMALL_BURST, ConnectionDemand
 from tocsin.delivery.http.preconnect import ConnectionRequest
-from tocsin.domain.job import DeliveryMode, Job, Overlap
+from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.maintenance.forecast import FireForecaster
 from tocsin.engine.options import EngineOptions

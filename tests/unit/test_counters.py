@@ -6,14 +6,14 @@ from typing import Any
 import pytest
 from tests.support.build import NOW, attempt, execution, failed_attempt, job
 
-from tocsin.domain.counters import (
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution
+from tocsin.domain.stats.counters import (
     BOUNDS_MS,
     ExecutionCounters,
     count_outcomes,
     floor_to_minute,
     lateness,
 )
-from tocsin.domain.execution import Execution, Reason, State, close_execution
 
 
 def ended(state: State, *, late: int | None = None, **fields: Any) -> Execution:

@@ -5,8 +5,8 @@ import sys
 
 import pytest
 
-from tocsin.domain.excerpts import summary_line
-from tocsin.domain.masking import mask_credentials
+from tocsin.domain.executions.excerpts import summary_line
+from tocsin.domain.secrets.text_masking import mask_credentials
 
 
 @pytest.mark.parametrize(

@@ -17,7 +17,7 @@ from tests.support.stores import InMemory
 from tocsin.delivery.credentials import Credentials, MissingSecret, resolve_secret_values
 from tocsin.delivery.http.excerpt import decode_excerpt
 from tocsin.delivery.http.headers import parse_headers
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
 from tocsin.services.secrets.encryption import (
     Cipher,

@@ -19,8 +19,9 @@ from tests.support.stores import InMemory
 from tocsin.delivery.deliver import MAX_REDIRECT_URL, PREPARED_BYTES, HttpCaller
 from tocsin.delivery.http import HttpClient
 from tocsin.delivery.http.message import HttpOutcome
-from tocsin.domain.deferral import Deferral
-from tocsin.domain.execution import (
+from tocsin.domain.deferred.settings import Deferral
+from tocsin.domain.executions.keywords import Keywords
+from tocsin.domain.executions.model import (
     Attempt,
     ErrorKind,
     RedirectStep,
@@ -28,8 +29,7 @@ from tocsin.domain.execution import (
     State,
     Timings,
 )
-from tocsin.domain.job import DeliveryMode
-from tocsin.domain.keywords import Keywords
+from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
 from tocsin.engine.caller import CallResult, NotStarted
 from tocsin.services.secrets.encryption import Cipher

@@ -33,10 +33,10 @@ from tests.unit.deploy_files import (
 )
 
 from tocsin.cli.host.catalogue import settings_catalogue
-from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.domain.execution import ErrorKind, Reason, State
+from tocsin.domain.executions.model import ErrorKind, Reason, State
+from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.node.serving import KEEP_ALIVE
 from tocsin.node.settings import Settings
 from tocsin.store.port import Stats, StorageLimits, StorageUsage

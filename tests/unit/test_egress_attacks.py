@@ -8,7 +8,7 @@ from tests.support.lying_dns import LyingServer, victim
 
 from tocsin.delivery.http import EgressGuard, SystemResolver
 from tocsin.delivery.http.connect import Dialer
-from tocsin.domain.egress import EgressRules
+from tocsin.domain.calls.egress import EgressRules
 
 pytestmark = pytest.mark.needs("linux")
 

@@ -5,8 +5,8 @@ import re
 import pytest
 
 from tocsin.delivery.http import EgressGuard
-from tocsin.domain.egress import EgressRules
-from tocsin.domain.networks import (
+from tocsin.domain.calls.egress import EgressRules
+from tocsin.domain.calls.networks import (
     literal_address,
     parse_address,
     requires_network_rule,

@@ -18,8 +18,8 @@ from tests.support.engine_lab import (
     with_version,
 )
 
-from tocsin.domain.execution import ErrorKind, Reason, State, TriggerKind
-from tocsin.domain.job import DeliveryMode, JobStatus
+from tocsin.domain.executions.model import ErrorKind, Reason, State, TriggerKind
+from tocsin.domain.jobs.model import DeliveryMode, JobStatus
 from tocsin.engine.buffer import ClaimStage
 from tocsin.engine.calls import START_BATCH
 from tocsin.engine.dispatch import OVERDUE, PREPARE_BATCH

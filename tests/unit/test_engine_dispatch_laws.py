@@ -10,7 +10,7 @@ from tests.support.build import NOW, every
 from tests.support.engine_lab import Bench, claim, play, target_job, turns, with_version
 from tests.support.scale import examples
 
-from tocsin.domain.job import DeliveryMode, JobStatus
+from tocsin.domain.jobs.model import DeliveryMode, JobStatus
 from tocsin.domain.targets.http import HttpTarget
 
 ORIGINS = ("http://one.example", "http://two.example")

@@ -7,10 +7,10 @@ from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
 from tests.support.engine_lab import Bench, play, target_job, turns
 from tests.support.stores import InMemory
 
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
-from tocsin.domain.execution import Reason
+from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
-from tocsin.domain.planning import plan_fires
 from tocsin.engine.maintenance.clock_sync import ClockSync
 from tocsin.engine.maintenance.heartbeat import Heartbeat
 from tocsin.store.port import Claim, Node

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from tests.support.engine_lab import claim, many, target_job
 from tests.support.scale import examples
 
-from tocsin.domain.job import DeliveryMode, Job
+from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.engine.buffer import BufferedClaim
 from tocsin.engine.lanes import LaneScheduler
 

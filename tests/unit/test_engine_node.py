@@ -22,8 +22,8 @@ from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.domain.execution import Reason, State, close_execution
-from tocsin.domain.job import JobStatus
+from tocsin.domain.executions.model import Reason, State, close_execution
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.engine.engine import Engine
 from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7

@@ -15,7 +15,7 @@ from tocsin.cluster.bus import Bus
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import ReportStatus
-from tocsin.domain.secrets import SIGNING
+from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.engine import Engine
 from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7

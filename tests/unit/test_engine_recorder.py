@@ -12,9 +12,9 @@ from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import StoreError, StoreUnavailable
-from tocsin.domain.execution import Execution, State
-from tocsin.domain.planning import plan_fires
+from tocsin.domain.executions.model import Execution, State
 from tocsin.engine.lease import Lease
 from tocsin.engine.recorder import (
     BATCH,

@@ -7,8 +7,8 @@ from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.execution import ErrorKind, State
-from tocsin.domain.planning import plan_fires
+from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.executions.model import ErrorKind, State
 from tocsin.engine.lease import Lease
 from tocsin.engine.maintenance import rescue as rescue_module
 from tocsin.engine.maintenance.rescue import OrphanRescuer

@@ -10,7 +10,7 @@ from tests.support.build import DAY, HOUR, NOW
 from tests.support.engine_lab import play
 from tests.support.stores import InMemory
 
-from tocsin.domain.audit import SYSTEM
+from tocsin.domain.access.audit import SYSTEM
 from tocsin.engine.maintenance.retention import BATCH, PAUSE, AuditRetention, ExecutionRetention
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port import AuditQuery

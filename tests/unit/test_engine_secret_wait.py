@@ -5,8 +5,8 @@ import asyncio
 import pytest
 from tests.support.engine_lab import Bench, claim, ids, play, target_job, turns, with_version
 
-from tocsin.domain.execution import Reason
-from tocsin.domain.job import JobStatus
+from tocsin.domain.executions.model import Reason
+from tocsin.domain.jobs.model import JobStatus
 
 
 async def hold_a_claim():

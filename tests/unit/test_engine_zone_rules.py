@@ -9,10 +9,10 @@ from tests.support.drive import add
 from tests.support.engine_lab import play
 from tests.support.stores import InMemory
 
+from tocsin.domain.claims.planning import Timer, first_timer
+from tocsin.domain.claims.zone_changes import activate_zone_rules
 from tocsin.domain.instant import Millis, parse_instant
-from tocsin.domain.job import Job
-from tocsin.domain.planning import Timer, first_timer
-from tocsin.domain.replan import activate_zone_rules
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.schedule import parse_schedule
 from tocsin.domain.schedule.zone_rules import ZoneRules, local_rules
 from tocsin.domain.schedule.zones import active_rules

@@ -8,7 +8,7 @@ from hypothesis import strategies as st
 from tests.support.build import NOW, attempt, execution, failed_attempt, job
 from tests.support.scale import examples
 
-from tocsin.domain.execution import (
+from tocsin.domain.executions.model import (
     ErrorKind,
     Reason,
     State,

@@ -31,7 +31,7 @@ from tests.support.process import WAIT_TIMEOUT
 from tests.support.refused import REFUSED
 
 from tocsin.delivery.http import HttpClient, HttpOutcome, SystemResolver
-from tocsin.domain.proxy import ProxyRules
+from tocsin.domain.calls.proxy import ProxyRules
 
 
 def hidden(outcome: HttpOutcome) -> HttpOutcome:

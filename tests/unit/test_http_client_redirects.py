@@ -17,7 +17,7 @@ from hostile_server import (
 )
 from tests.support.refused import REFUSED
 
-from tocsin.domain.execution import RedirectStep
+from tocsin.domain.executions.model import RedirectStep
 
 
 def to(location: str, status: int = 302, body: bytes = b"moved") -> bytes:

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 from tests.support.build import job
 
-from tocsin.domain.codec import spec_text
 from tocsin.domain.instant import MINUTE
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.codec import spec_text
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar
 from tocsin.store.sql.common.rows import PAUSE_COLUMNS, Row

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tocsin.domain.placeholder import NAMES, JsonTemplate, Template, escape_placeholders
+from tocsin.domain.calls.placeholders import NAMES, JsonTemplate, Template, escape_placeholders
 
 VALUES = {
     "fire_time": "2026-12-24T18:00:00Z",

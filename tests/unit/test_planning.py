@@ -19,10 +19,7 @@ from tests.support.build import (
     window,
 )
 
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind, execution_id
-from tocsin.domain.instant import Millis
-from tocsin.domain.job import DeliveryMode, Job, Misfire, MisfirePolicy, Overlap
-from tocsin.domain.planning import (
+from tocsin.domain.claims.planning import (
     MAX_FIRES_PER_PLAN,
     MAX_QUEUED_PER_JOB,
     ClaimWindow,
@@ -34,6 +31,9 @@ from tocsin.domain.planning import (
     first_timer,
     plan_fires,
 )
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.schedule import Schedule
 
 IDLE = LiveCounts()

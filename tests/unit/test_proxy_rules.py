@@ -2,7 +2,7 @@
 
 import pytest
 
-from tocsin.domain.proxy import ProxyRules, parse_proxy, tunnel_target
+from tocsin.domain.calls.proxy import ProxyRules, parse_proxy, tunnel_target
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,7 @@ import pytest
 from tests.support.build import HOUR, MINUTE, at, cron, every, job
 
 from tocsin.domain.instant import Millis, format_instant, parse_instant
-from tocsin.domain.job import Job, JobStatus, Misfire, MisfirePolicy, Overlap
+from tocsin.domain.jobs.model import Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.rehearsal import Kind, ProposedChange, Rehearsal, rehearse, simulate_outage
 from tocsin.domain.rehearsal.finding import MAX_FINDINGS_PER_KIND
 from tocsin.domain.rehearsal.local_time import years_after

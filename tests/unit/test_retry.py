@@ -2,8 +2,8 @@
 
 import pytest
 
-from tocsin.domain.execution import ErrorKind
-from tocsin.domain.retry import RETRY_AFTER_BOUND, RetryPolicy
+from tocsin.domain.executions.model import ErrorKind
+from tocsin.domain.executions.retry_policy import RETRY_AFTER_BOUND, RetryPolicy
 
 PLAIN = RetryPolicy(initial=1_000, factor=2, max=300_000, jitter=0)
 

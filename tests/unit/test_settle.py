@@ -6,7 +6,13 @@ from typing import Any
 import pytest
 from tests.support.build import NOW, attempt, execution, failed_attempt, job, triggered
 
-from tocsin.domain.execution import (
+from tocsin.domain.executions.after_attempt import (
+    cancellation_reason,
+    mark_pending,
+    rescue_execution,
+    settle_attempt,
+)
+from tocsin.domain.executions.model import (
     MAX_LOST_IN_A_ROW,
     Attempt,
     ErrorKind,
@@ -15,9 +21,8 @@ from tocsin.domain.execution import (
     State,
     TriggerKind,
 )
-from tocsin.domain.job import DeliveryMode, Job, JobStatus
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.settle import cancellation_reason, mark_pending, rescue_execution, settle_attempt
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus
 
 RETRIES = RetryPolicy(max_attempts=3, initial=1_000, factor=2, jitter=0)
 AT_MOST_ONCE = DeliveryMode.AT_MOST_ONCE

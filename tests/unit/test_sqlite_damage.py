@@ -23,6 +23,7 @@ from tests.support.build import (
 )
 from tests.support.drive import claim, jobs, record
 
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import (
     InvalidInput,
     SchemaMismatch,
@@ -33,9 +34,8 @@ from tocsin.domain.errors import (
     StoreUnavailable,
     TocsinError,
 )
-from tocsin.domain.job import Job
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.jobs.model import Job
 from tocsin.store.port import JobQuery
 from tocsin.store.sqlite import SqliteStore, migrate
 from tocsin.store.sqlite.errors import translate_error

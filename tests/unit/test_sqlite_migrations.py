@@ -14,9 +14,9 @@ from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job,
 from tests.support.migrations import upgrade_to
 from tests.support.one_connection import Within, with_claim_schema
 
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import SchemaMismatch
-from tocsin.domain.job import JobStatus
-from tocsin.domain.planning import plan_fires
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store import migrations
 from tocsin.store.port import NewJob
 from tocsin.store.sqlite import SqliteStore, check_schema, migrate

@@ -28,10 +28,10 @@ from tests.support.drive import by_overlap
 from tests.support.migrations import upgrade_to
 from tests.support.one_connection import Within
 
-from tocsin.domain.execution import ErrorKind, Reason, State, close_execution
-from tocsin.domain.job import JobStatus, Overlap
-from tocsin.domain.planning import plan_fires
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import ErrorKind, Reason, State, close_execution
+from tocsin.domain.jobs.model import JobStatus, Overlap
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.common.statements import ClaimExclusions

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tocsin.domain.status_codes import StatusCodeSet
+from tocsin.domain.calls.status_codes import StatusCodeSet
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tocsin.domain.terminal import plain_text
+from tocsin.domain.executions.terminal import plain_text
 
 CASES = Path(__file__).parents[2] / "ui/src/execution/terminal.test.json"
 

@@ -4,12 +4,12 @@ from dataclasses import replace
 
 from tests.support.build import DAY, HOUR, NOW, job
 
+from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
 from tocsin.domain.alerts.policy import Silence
-from tocsin.domain.audit import Actor, AuditEntry, AuditSubject
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule import parse_schedule
-from tocsin.domain.timeline_periods import MAX_RECURRENCES, job_pause_periods, silence_periods
+from tocsin.domain.stats.timeline_periods import MAX_RECURRENCES, job_pause_periods, silence_periods
 
 MIDNIGHT = NOW - NOW % DAY
 

@@ -8,8 +8,8 @@ import pytest
 from structlog.testing import CapturingLogger
 
 from tocsin.cluster.bus import Bus
-from tocsin.domain.execution import execution_id
-from tocsin.domain.traces import ratio_sampler
+from tocsin.domain.calls.traces import ratio_sampler
+from tocsin.domain.executions.model import execution_id
 from tocsin.node import telemetry
 from tocsin.node.settings import Settings
 from tocsin.telemetry.metrics import Metrics

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 from tests.support.build import NOW, attempt, execution, job
 
-from tocsin.domain.execution import Execution, Reason, State, close_execution
-from tocsin.domain.job import JobStatus, mark_completed
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution
+from tocsin.domain.jobs.model import JobStatus, mark_completed
 
 
 def test_a_value_is_replaced_and_not_changed() -> None:

@@ -11,9 +11,9 @@ from tocsin.api.auth.authenticator import Authenticator
 from tocsin.api.auth.rates import RateCounters
 from tocsin.api.auth.throttle import KeyLimitLookup
 from tocsin.api.events.log import EventLog
+from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.findings import CheckResult
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.key import ApiKey
 from tocsin.services.container import Services
 from tocsin.services.monitors.pings import Ping, PingResult
 from tocsin.telemetry.metrics import Metrics

@@ -18,8 +18,8 @@ from tocsin.channels.style import MessageStyle, choose_style
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.extras import describe_missing, is_installed
-from tocsin.domain.job import Json
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.secrets.value_masking import Mask
 
 TIMEOUT: Final = 30
 """Timeout for one notification, in seconds."""

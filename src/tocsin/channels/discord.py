@@ -16,7 +16,7 @@ from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.style import COLOURS, choose_style, get_status_emoji, needs_attention
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 MAX_SUBJECTS: Final = 6
 MAX_ERROR: Final = 150

@@ -27,7 +27,7 @@ from tocsin.delivery.http.url import parse_url
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import SECOND
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 log = structlog.stdlib.get_logger("tocsin.channel")
 

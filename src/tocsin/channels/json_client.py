@@ -10,8 +10,8 @@ from tocsin.channels.texts import one_line, truncate
 from tocsin.delivery.deliver import parse_retry_after
 from tocsin.delivery.http.message import HttpOutcome, HttpRequest
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.secrets.value_masking import Mask
 
 TIMEOUT: Final = 20.0
 """Timeout for one request, in seconds."""

@@ -6,7 +6,7 @@ from tocsin.channels.port import Channel, ChannelKind, ConnectionProbe, Notifica
 from tocsin.channels.resolved import ResolvedSettings
 from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.notification import Notification
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import DocumentStore

@@ -20,7 +20,7 @@ from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 MAX_MESSAGE: Final = 130
 MAX_DESCRIPTION: Final = 15_000

@@ -16,7 +16,7 @@ from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.instant import format_instant
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 MAX_SUMMARY: Final = 1_024
 MAX_ERROR: Final = 500

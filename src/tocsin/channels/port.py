@@ -10,7 +10,7 @@ from tocsin.delivery.http.message import HttpOutcome, HttpRequest
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.engine.notifier import NotificationError
 
 __all__ = ["Channel", "ChannelKind", "NotificationError", "Transport"]

@@ -14,7 +14,7 @@ from tocsin.channels.slack_webhook import SlackWebhook
 from tocsin.channels.teams import Teams
 from tocsin.channels.telegram import Telegram
 from tocsin.channels.webhook import Webhook
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 
 def all_kinds(*, apprise: bool) -> Mapping[str, ChannelKind]:

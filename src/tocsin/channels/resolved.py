@@ -6,8 +6,8 @@ from typing import Self
 
 from tocsin.channels.port import Channel, ChannelKind, NotificationError, Transport
 from tocsin.domain.alerts.notification import Notification
-from tocsin.domain.secret_mask import Mask
-from tocsin.domain.secrets import SecretUnavailable
+from tocsin.domain.secrets.references import SecretUnavailable
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
 from tocsin.services.alerts.channels import decrypted_settings
 from tocsin.services.secrets.encryption import Cipher

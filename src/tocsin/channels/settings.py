@@ -9,10 +9,10 @@ from urllib.parse import unquote
 
 from tocsin.delivery.http import RESERVED, CallFailed
 from tocsin.delivery.http.url import parse_url
+from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
-from tocsin.domain.job import Json
-from tocsin.domain.masking import mask_credentials
-from tocsin.domain.placeholder import SECRET_REFERENCE
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.secrets.text_masking import mask_credentials
 
 MAX_LENGTH: Final = 2_000
 """Maximum length of a text value."""

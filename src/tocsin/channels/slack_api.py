@@ -15,8 +15,8 @@ from tocsin.channels.slack_errors import SlackError, transport_error
 from tocsin.channels.slack_text import Message
 from tocsin.delivery.http.message import HttpRequest
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.secrets.value_masking import Mask
 
 TIMEOUT: Final = 15.0
 """Timeout for one request, in seconds."""

@@ -30,7 +30,7 @@ from tocsin.channels.slack_text import (
 )
 from tocsin.domain.alerts.board import DAYS, BoardRow, BoardSnapshot, BoardState, RowStatus
 from tocsin.domain.instant import DAY, MINUTE, Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule.zones import to_local_datetime
 
 _MAX_TABLE: Final = 9_500

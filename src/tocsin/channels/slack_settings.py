@@ -8,7 +8,7 @@ from tocsin.channels.port import ChannelKind
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.slack_text import parse_mention
 from tocsin.domain.errors import FieldProblem
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 TOKEN: Final = Setting(
     name="token",

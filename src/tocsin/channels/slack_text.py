@@ -11,7 +11,7 @@ from itertools import groupby
 from typing import Final, TypeAlias, assert_never
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 MAX_MARKUP_BYTES: Final = 3_000
 """The maximum size of a message's markup. ``chat.update`` rejects more than 4,000 bytes."""

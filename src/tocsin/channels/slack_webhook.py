@@ -17,7 +17,7 @@ from tocsin.channels.slack_text import Message, parse_mention
 from tocsin.channels.style import needs_attention
 from tocsin.delivery.http.message import HttpRequest
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 
 class SlackWebhookChannel:

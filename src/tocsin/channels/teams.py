@@ -14,7 +14,7 @@ from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.style import MessageStyle, choose_style, get_status_emoji
 from tocsin.channels.texts import body_text, format_footer, format_headline
 from tocsin.domain.alerts.notification import Notification
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 MAX_BYTES: Final = 26_000
 """Maximum message size. Teams allows 28 kB."""

@@ -15,7 +15,7 @@ from tocsin.channels.port import ChannelKind, NotificationError, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.style import get_status_emoji, needs_attention
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 MAX_SUBJECTS: Final = 8
 MAX_ERROR: Final = 200

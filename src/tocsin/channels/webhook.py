@@ -13,7 +13,7 @@ from tocsin.domain.alerts.incident import Incident, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import format_instant, format_optional
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 MAX_SUBJECTS: Final = 100
 

@@ -23,7 +23,7 @@ from typing import Any, TypeAlias
 import orjson
 from msgspec import Struct, json
 
-from tocsin.domain.execution import (
+from tocsin.domain.executions.model import (
     EVENT_FIELDS,
     Attempt,
     ErrorKind,

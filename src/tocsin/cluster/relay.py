@@ -48,9 +48,9 @@ from tocsin.cluster.messages import (
     encode_message_prefix,
     fits_in_message,
 )
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 

@@ -9,12 +9,12 @@ from tocsin.delivery.request import (
     standard_headers,
 )
 from tocsin.delivery.signing import HEADER, Signer
-from tocsin.domain.execution import Execution
+from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.deferred.report_token import REPORT_HEADER
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.report_token import REPORT_HEADER
-from tocsin.domain.run_values import placeholder_values
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.secrets.vault import Vault
 

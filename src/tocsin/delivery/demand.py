@@ -8,7 +8,7 @@ from tocsin.delivery.http import CallFailed
 from tocsin.delivery.http.preconnect import ConnectionRequest, Preconnector
 from tocsin.delivery.http.url import Url, parse_url, single_use_url
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import DeliveryMode, Job
+from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.clock import Clock
 from tocsin.store.port.maintenance import UpcomingFire

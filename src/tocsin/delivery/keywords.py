@@ -2,7 +2,7 @@
 
 from tocsin.delivery.http import HttpOutcome
 from tocsin.delivery.http.excerpt import is_compressed
-from tocsin.domain.deferred import ACCEPTED
+from tocsin.domain.deferred.attempts import ACCEPTED
 from tocsin.domain.targets.base import Target
 
 

@@ -10,14 +10,14 @@ from tocsin.delivery.request import (
     CompiledTarget,
     standard_headers,
 )
-from tocsin.domain import redaction
-from tocsin.domain.credential_names import is_credential_name
-from tocsin.domain.execution import Execution
+from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.masking import mask_credentials
-from tocsin.domain.redaction import mask_parameters, mask_sensitive
-from tocsin.domain.run_values import placeholder_values
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.secrets import redaction
+from tocsin.domain.secrets.credential_names import is_credential_name
+from tocsin.domain.secrets.redaction import mask_parameters, mask_sensitive
+from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.jobs.trials import RedactedRequest
 

@@ -11,11 +11,11 @@ import orjson
 from tocsin.delivery.credentials import Credentials
 from tocsin.delivery.http import RequestHead
 from tocsin.delivery.traceparent import traceparent
-from tocsin.domain.execution import Execution
+from tocsin.domain.calls.placeholder_values import format_fire_time
+from tocsin.domain.calls.placeholders import PARAM, SECRET, Template
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.placeholder import PARAM, SECRET, Template
-from tocsin.domain.run_values import format_fire_time
+from tocsin.domain.jobs.model import Json
 from tocsin.domain.targets.http import BodyKind, HttpTarget, TargetAuth
 
 # Enum aliases for speed; see domain/value.py.

@@ -3,7 +3,7 @@
 from collections.abc import Awaitable
 from contextlib import suppress
 
-from tocsin.domain.credentials import CredentialUse
+from tocsin.domain.credentials.model import CredentialUse
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey

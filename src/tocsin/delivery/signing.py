@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple, TypeAlias
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.secrets import SIGNING, SIGNING_PREFIX
+from tocsin.domain.secrets.references import SIGNING, SIGNING_PREFIX
 from tocsin.services.secrets.service import decode_signing_key
 from tocsin.services.secrets.vault import Vault
 

@@ -2,7 +2,7 @@
 
 import random
 
-from tocsin.domain.traces import ExecutionSampler, span_id_of, trace_id_of
+from tocsin.domain.calls.traces import ExecutionSampler, span_id_of, trace_id_of
 
 _sampler: ExecutionSampler | None = None
 _random_bits = random.Random().getrandbits  # noqa: S311  # span ids are not secret

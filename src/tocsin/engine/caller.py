@@ -5,7 +5,7 @@ from typing import Protocol, TypeAlias
 
 from msgspec import Struct
 
-from tocsin.domain.execution import Attempt
+from tocsin.domain.executions.model import Attempt
 from tocsin.domain.instant import Millis
 from tocsin.store.port import Claim
 

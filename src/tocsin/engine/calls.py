@@ -9,7 +9,8 @@ from typing import Protocol
 import structlog
 
 from tocsin.cluster.bus import Bus, CallsStarted
-from tocsin.domain.execution import (
+from tocsin.domain.executions.after_attempt import rescue_execution, settle_attempt
+from tocsin.domain.executions.model import (
     Attempt,
     ErrorKind,
     Execution,
@@ -18,7 +19,6 @@ from tocsin.domain.execution import (
     close_execution,
 )
 from tocsin.domain.instant import Millis
-from tocsin.domain.settle import rescue_execution, settle_attempt
 from tocsin.engine.buffer import BufferedClaim, ClaimStage
 from tocsin.engine.caller import Caller, CallHandle, CallResult, NotStarted, WaitForSecrets
 from tocsin.engine.clock import Clock

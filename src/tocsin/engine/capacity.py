@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field
 from itertools import islice
 
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.engine.buffer import BufferedClaim, ClaimBuffer
 from tocsin.engine.lanes import RESERVE, LaneScheduler
 

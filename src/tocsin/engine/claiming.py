@@ -6,10 +6,10 @@ from contextlib import contextmanager
 from typing import NamedTuple, Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
+from tocsin.domain.claims.planning import plan_fires
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, mark_completed
-from tocsin.domain.planning import plan_fires
+from tocsin.domain.jobs.model import Job, mark_completed
 from tocsin.engine.capacity import ClaimFetch
 from tocsin.engine.clock import Clock
 from tocsin.engine.dispatch import Dispatcher

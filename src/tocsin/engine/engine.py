@@ -16,7 +16,7 @@ from tocsin.cluster.bus import (
     WorkDue,
 )
 from tocsin.domain.errors import StoreError, StoreUnavailable
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.formats import current_format
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.zones import active_rules

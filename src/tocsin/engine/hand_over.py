@@ -8,11 +8,11 @@ from typing import TypeAlias, TypeVar
 from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, CommandsWaiting, ExecutionsChanged
-from tocsin.domain.command_runs import awaits_runner
-from tocsin.domain.deferred import DeferredAttempt, new_attempt, update_attempt
+from tocsin.domain.deferred.attempts import DeferredAttempt, new_attempt, update_attempt
+from tocsin.domain.deferred.report_token import ReportToken
 from tocsin.domain.errors import StoreError
-from tocsin.domain.execution import Attempt, ErrorKind, Execution
-from tocsin.domain.report_token import ReportToken
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution
+from tocsin.domain.runners.command_runs import awaits_runner
 from tocsin.engine.caller import Caller, CallResult, NotStarted
 from tocsin.engine.clock import Clock
 from tocsin.engine.lease import Lease

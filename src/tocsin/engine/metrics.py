@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Protocol
 
 from tocsin.domain.errors import StoreError
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 
 
 class EngineMetrics(Protocol):

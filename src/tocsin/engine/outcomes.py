@@ -5,9 +5,9 @@ from typing import Any, TypeAlias
 
 import structlog
 
-from tocsin.domain.counters import lateness
-from tocsin.domain.execution import Execution, Reason, State
+from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import format_instant
+from tocsin.domain.stats.counters import lateness
 
 log = structlog.stdlib.get_logger("tocsin")
 

@@ -8,7 +8,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from tocsin.domain.credentials import origin_of
+from tocsin.domain.credentials.model import origin_of
 from tocsin.domain.errors import InvalidInput
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.names import SecretNameAllocator, append_digest, make_name

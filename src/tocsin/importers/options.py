@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from tocsin.domain.import_source import read_source
+from tocsin.domain.resources.import_source import read_source
 from tocsin.importers.commands.runner_file import CommandTable
 from tocsin.standalone.adopt.cron_session import CronSession
 

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from tocsin.domain.credential_names import is_credential_name
+from tocsin.domain.secrets.credential_names import is_credential_name
 from tocsin.importers.errors import Untranslatable
 
 # Unicode reserves these noncharacters for a program's internal use.

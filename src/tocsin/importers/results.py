@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 
 import orjson
 
-from tocsin.domain.egress import EgressRules
+from tocsin.domain.calls.egress import EgressRules
 from tocsin.domain.errors import InvalidInput
 from tocsin.importers.commands.runner_file import Command, CommandTable, validate_command
 from tocsin.importers.credentials import CredentialSet, RequiredCredential

@@ -10,7 +10,7 @@ from tocsin.domain.components.calendars import check_calendar
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
-from tocsin.domain.resources import DocumentKind
+from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.engine.engine import Engine
 from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates

@@ -4,7 +4,7 @@ from typing import Annotated, Literal, Self
 
 from pydantic import AfterValidator, BaseModel, Field, model_validator
 
-from tocsin.domain.secret_sources import parse_source_rules
+from tocsin.domain.secrets.external_sources import parse_source_rules
 from tocsin.node import setting_checks as checks
 from tocsin.node.setting_types import Duration
 

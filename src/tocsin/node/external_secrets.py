@@ -1,7 +1,7 @@
 """Build the cache of external secrets from the settings."""
 
 from tocsin.domain.extras import require_extra
-from tocsin.domain.secret_sources import parse_source_rules
+from tocsin.domain.secrets.external_sources import parse_source_rules
 from tocsin.node.external_secret_settings import ExternalSecretSettings
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.services.secrets.readers import FileReader, SecretReader

@@ -11,8 +11,8 @@ from typing import Any
 import structlog
 
 from tocsin.api.access.schemas import key_json
+from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import secret_hash
 from tocsin.node.logins import save_key
 from tocsin.services.access.keys import KeyService
 from tocsin.store.port import AccessStore

@@ -5,8 +5,8 @@ import socket
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
+from tocsin.domain.calls.networks import is_loopback_host
 from tocsin.domain.findings import Finding
-from tocsin.domain.networks import is_loopback_host
 from tocsin.node.settings import Settings
 
 

@@ -11,11 +11,11 @@ from pathlib import Path
 
 import structlog
 
-from tocsin.domain import runners
-from tocsin.domain.access import DEFAULT_NAMESPACE
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import secret_hash
+from tocsin.domain.runners import model as runners
 from tocsin.node.settings import Settings
 from tocsin.services.access.random_secrets import new_runner_key
 from tocsin.store.port import RunnerStore

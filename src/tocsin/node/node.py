@@ -30,13 +30,13 @@ from tocsin.channels.registry import describe_kinds
 from tocsin.cluster.bus import Bus
 from tocsin.delivery.executors.base import Executor
 from tocsin.delivery.preview import preview_request
-from tocsin.domain.access import ALL_NAMESPACES, DEFAULT_NAMESPACE
+from tocsin.domain.access.grants import ALL_NAMESPACES, DEFAULT_NAMESPACE
+from tocsin.domain.access.keys import Rate
 from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.errors import Conflict, NotFound, StoreError
 from tocsin.domain.findings import CheckResult
-from tocsin.domain.key import Rate
 from tocsin.domain.schedule.zones import active_rules
-from tocsin.domain.secrets import SIGNING
+from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.clock import Clock, SharedClock
 from tocsin.engine.engine import Engine
 from tocsin.engine.loop import MaintenanceTask

@@ -4,10 +4,10 @@ from functools import lru_cache
 from urllib.parse import urlsplit
 
 from tocsin.delivery.http import EgressGuard, HttpClient
-from tocsin.domain.egress import EgressRules
-from tocsin.domain.job import Misfire, MisfirePolicy
-from tocsin.domain.proxy import ProxyRules
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.calls.egress import EgressRules
+from tocsin.domain.calls.proxy import ProxyRules
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import Misfire, MisfirePolicy
 from tocsin.engine.options import EngineOptions
 from tocsin.node.listening import advertised_url, link_base
 from tocsin.node.open_files import files_for_calls

@@ -21,7 +21,7 @@ from tocsin.delivery.signing import SignerCache
 from tocsin.delivery.watchdog import PING_INTERVAL as WATCHDOG_EVERY
 from tocsin.delivery.watchdog import Watchdog
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import Attempt
+from tocsin.domain.executions.model import Attempt
 from tocsin.engine.caller import NotStarted
 from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import RESERVE

@@ -26,11 +26,11 @@ from pydantic_settings import (
 )
 
 from tocsin.cluster.discovery import PeerDiscovery
+from tocsin.domain.calls.egress import EgressRules
+from tocsin.domain.calls.networks import is_loopback_host
+from tocsin.domain.calls.proxy import ProxyRules
 from tocsin.domain.compat import NAMES as DIALECTS
-from tocsin.domain.credentials import IdentityGrants
-from tocsin.domain.egress import EgressRules
-from tocsin.domain.networks import is_loopback_host
-from tocsin.domain.proxy import ProxyRules
+from tocsin.domain.credentials.model import IdentityGrants
 from tocsin.node import setting_checks as checks
 from tocsin.node.external_secret_settings import ExternalSecretSettings
 from tocsin.node.memory import percent_of_memory

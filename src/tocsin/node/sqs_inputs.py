@@ -6,8 +6,8 @@ from functools import partial
 from tocsin.delivery.auth.client import AuthenticatedClient
 from tocsin.delivery.queues.sqs import SqsQueue
 from tocsin.delivery.queues.sqs_consumer import SqsConsumer
-from tocsin.domain.access import Action, Grant, Role
-from tocsin.domain.audit import Actor
+from tocsin.domain.access.audit import Actor
+from tocsin.domain.access.grants import Action, Grant, Role
 from tocsin.node.sqs_settings import parse_inputs
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import Services

@@ -4,7 +4,7 @@ from typing import TYPE_CHECKING
 
 import structlog
 
-from tocsin.domain.role_rules import parse_role_rules, why_never_matches
+from tocsin.domain.access.role_rules import parse_role_rules, why_never_matches
 from tocsin.engine.clock import Clock
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings

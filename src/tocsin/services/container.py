@@ -4,10 +4,10 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from tocsin.cluster.bus import Bus
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
+from tocsin.domain.access.keys import Rate
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.key import Rate
+from tocsin.domain.jobs.model import Json
 from tocsin.services.access.audit import AuditService
 from tocsin.services.access.keys import KeyService
 from tocsin.services.access.members import MemberService

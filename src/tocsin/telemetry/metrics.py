@@ -8,11 +8,11 @@ from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metri
 from prometheus_client.registry import Collector
 
 from tocsin.domain.components.problem import PROBLEM_KINDS
-from tocsin.domain.counters import lateness
 from tocsin.domain.errors import StoreError
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State, TriggerKind
-from tocsin.domain.job import JobStatus
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.stats.counters import lateness
 from tocsin.store.port import Stats, StorageLimits, StorageUsage
 from tocsin.telemetry.series import FastCounter, FastHistogram
 

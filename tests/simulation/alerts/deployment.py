@@ -24,7 +24,7 @@ from tocsin.api.app import create_api
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.http import HttpOutcome
 from tocsin.domain.errors import StoreFull
-from tocsin.domain.execution import ErrorKind, Timings
+from tocsin.domain.executions.model import ErrorKind, Timings
 from tocsin.domain.instant import format_instant
 from tocsin.node.node import Node
 from tocsin.node.settings import Settings

@@ -65,7 +65,7 @@ def test_a_fault_is_noticed(monkeypatch, function, fault, behaviour, violation):
 @pytest.mark.parametrize("behaviour", ["absent", "mismatched", "die"])
 def test_a_missing_or_silent_runner_is_reported(monkeypatch, behaviour, faulty):
     if faulty:
-        monkeypatch.setattr("tocsin.domain.deferred_timeouts._heartbeat_deadline", lambda _: None)
+        monkeypatch.setattr("tocsin.domain.deferred.timeouts._heartbeat_deadline", lambda _: None)
     world = World(0)
     scenario, namespace = RunnerScenario(world), world.namespaces[0]
     limits = {"timeout": 900, "start_timeout": 900, "heartbeat_timeout": 30, "on_silence": "wait"}

@@ -14,8 +14,8 @@ from tests.support import drive
 from tests.support.build import NOW, SECOND, every, job
 from tests.support.copies import Rows
 from tocsin.domain.errors import Conflict, NotLeader, StoreError
-from tocsin.domain.execution import ErrorKind, State
-from tocsin.domain.job import DeliveryMode, Overlap
+from tocsin.domain.executions.model import ErrorKind, State
+from tocsin.domain.jobs.model import DeliveryMode, Overlap
 from tocsin.store.sqlite.statements import raw_connection
 
 FIRE_TIMES = range(NOW + SECOND, NOW + 8 * SECOND, 2 * SECOND)

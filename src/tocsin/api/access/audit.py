@@ -18,8 +18,8 @@ from tocsin.api.http.paging import id_cursor, read_id_cursor
 from tocsin.api.http.parameters import AuditParameters, read_instant
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.spreadsheet import escape_csv_cell
-from tocsin.domain.access import Action
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_instant
 from tocsin.store.port import AuditQuery
 

@@ -11,7 +11,7 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import encode_cursor, read_key_cursor
 from tocsin.api.http.parameters import KeyRef, PageParameters
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.access.key_schemas import KeyIn, RotateIn
 from tocsin.services.access.keys import KeyWithSecret
 

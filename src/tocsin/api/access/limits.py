@@ -11,7 +11,7 @@ from tocsin.api.auth.permissions import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.schemas import DurationText, Instant, page_schema
 from tocsin.api.resources.documents import add_document_routes, document_json
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.jobs.limits import LimitIn
 from tocsin.store.port.documents import Document, DocumentKind
 

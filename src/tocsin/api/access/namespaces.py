@@ -15,9 +15,9 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import page_schema
-from tocsin.domain.access import DEFAULT_NAMESPACE, Action
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE, Action
 from tocsin.domain.instant import HOUR
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.model import Health
 from tocsin.services.common.scope import CallerScope
 

@@ -14,7 +14,7 @@ from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_instant
 from tocsin.services.access.user_sessions import EndSessionsIn
 

@@ -22,7 +22,7 @@ from tocsin.api.http.paging import id_cursor, read_id_cursor
 from tocsin.api.http.parameters import PageParameters
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.resources.documents import DocumentRef, add_document_routes
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.alerts.schemas import ChannelIn
 from tocsin.store.port.documents import Document, DocumentKind
 

@@ -24,7 +24,7 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import DEFAULT_LIMIT, id_cursor, read_id_cursor
 from tocsin.api.http.parameters import CursorText, Limit
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.alerts.incident import Severity
 from tocsin.services.alerts.incident_retries import IncidentRetriesIn
 from tocsin.store.port.alerts import IncidentView

@@ -15,8 +15,8 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant
-from tocsin.domain.access import Action
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_instant
 
 _Ref = Annotated[str, Path(description="Id or name.", min_length=1, max_length=100)]

@@ -15,7 +15,7 @@ from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.resources.documents import DocumentRef
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.services.alerts.quick_silences import QuickSilenceIn

@@ -14,11 +14,17 @@ from tocsin.api.auth.cookies import COOKIE, read_cookie
 from tocsin.api.auth.failure_limiter import AuthFailureLimiter
 from tocsin.api.auth.permissions import RoutePermission
 from tocsin.api.http.problems import RequestRejected
-from tocsin.domain.access import ALL_NAMESPACES, DEFAULT_NAMESPACE, UNLIMITED, Grant, is_namespace
-from tocsin.domain.audit import ANONYMOUS
+from tocsin.domain.access.audit import ANONYMOUS
+from tocsin.domain.access.grants import (
+    ALL_NAMESPACES,
+    DEFAULT_NAMESPACE,
+    UNLIMITED,
+    Grant,
+    is_namespace,
+)
+from tocsin.domain.access.keys import ApiKey, Session
+from tocsin.domain.access.users import User
 from tocsin.domain.errors import Forbidden, InvalidInput, NotFound, StoreError
-from tocsin.domain.key import ApiKey, Session
-from tocsin.domain.users import User
 from tocsin.domain.value import Value
 from tocsin.services.access.key_schemas import MAX_SECRET
 from tocsin.services.access.sign_in import NewSession, SignInService, csrf_token

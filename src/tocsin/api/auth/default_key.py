@@ -8,8 +8,8 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from tocsin.api.auth.authenticator import SAFE_METHODS
 from tocsin.api.http.problems import problem_response
+from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.errors import StoreError
-from tocsin.domain.key import ApiKey
 
 log = structlog.stdlib.get_logger("tocsin.api")
 

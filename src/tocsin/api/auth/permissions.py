@@ -4,7 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, TypeVar
 
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 
 _PERMISSION_ATTRIBUTE = "tocsin_need"
 

@@ -17,8 +17,8 @@ from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
-from tocsin.domain.access import Action
-from tocsin.domain.backfill.model import MAX_PERIODS
+from tocsin.domain.access.grants import Action
+from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.services.backfills.schemas import BackfillIn
 
 _PATH = "/api/v1/jobs/{ref}/backfills"

@@ -6,7 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant
-from tocsin.domain.backfill.model import Backfill, BackfillState, count_periods
+from tocsin.domain.backfills.model import Backfill, BackfillState, count_periods
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.services.backfills.downstream import JobPeriods

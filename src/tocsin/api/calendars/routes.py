@@ -16,7 +16,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.jobs.rehearsals import MAX_NAMED_JOBS, RehearsalOut
 from tocsin.api.resources.documents import DocumentRef, add_document_routes
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.calendars.model import (
     Calendar,
     calendar_definition,

@@ -20,11 +20,11 @@ from tocsin.api.compat.jobs import (
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
-from tocsin.domain.access import Action
-from tocsin.domain.execution import Execution
+from tocsin.domain.access.grants import Action
+from tocsin.domain.calls.placeholders import escape_placeholders
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis, format_instant, format_optional
-from tocsin.domain.job import JobStatus, Json
-from tocsin.domain.placeholder import escape_placeholders
+from tocsin.domain.jobs.model import JobStatus, Json
 from tocsin.store.port import JobView
 
 NAME = "distributed-scheduler"

@@ -24,14 +24,14 @@ from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.render import execution_duration_ms
 from tocsin.api.http.responses import json_response
-from tocsin.domain.access import Action
-from tocsin.domain.counters import lateness
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.access.grants import Action
+from tocsin.domain.calls.placeholders import escape_placeholders
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import DAY, Millis, format_instant
-from tocsin.domain.job import Job, JobStatus, Json
-from tocsin.domain.placeholder import escape_placeholders
+from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.schedule.cron_description import DAY_NAMES
 from tocsin.domain.schedule.cron_syntax import parse_cron
+from tocsin.domain.stats.counters import lateness
 from tocsin.store.port import JobView
 
 NAME = "job-scheduler"

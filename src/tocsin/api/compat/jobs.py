@@ -11,12 +11,12 @@ from starlette.requests import Request
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.compat.error_format import translate_field_errors
 from tocsin.api.context import ApiContext
-from tocsin.domain.codec import spec_to_json
+from tocsin.domain.calls.placeholders import JsonTemplate
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
-from tocsin.domain.execution import Attempt, Execution, Reason, State
+from tocsin.domain.executions.model import Attempt, Execution, Reason, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, Json
-from tocsin.domain.placeholder import JsonTemplate
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.monitors.names import derive_name

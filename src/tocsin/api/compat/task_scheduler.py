@@ -12,12 +12,12 @@ from tocsin.api.compat.jobs import DialectJobs, unescape_literal
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
+from tocsin.domain.calls.placeholders import escape_placeholders
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import SECOND, Millis, format_instant, parse_instant
-from tocsin.domain.job import Job, Json
-from tocsin.domain.placeholder import escape_placeholders
+from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.targets.log import LogTarget
 

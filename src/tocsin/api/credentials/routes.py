@@ -9,7 +9,7 @@ from pydantic import Field
 from tocsin.api.context import ApiContext
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.resources.documents import add_document_routes, document_json
-from tocsin.domain.credentials import Credential
+from tocsin.domain.credentials.model import Credential
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import format_instant
 from tocsin.services.credentials.schemas import CredentialFields, CredentialIn

@@ -43,7 +43,7 @@ from tocsin.cluster.bus import (
     JobsChanged,
     WorkDue,
 )
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.services.common.slots import SlotLimiter
 
 HEARTBEAT = 15.0

@@ -9,9 +9,9 @@ from typing import Any, TypeAlias
 
 import orjson
 
-from tocsin.domain.counters import lateness
-from tocsin.domain.execution import EVENT_FIELDS, Execution
+from tocsin.domain.executions.model import EVENT_FIELDS, Execution
 from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.stats.counters import lateness
 
 MAX_ERROR = 500
 """The maximum length of the error message in an event."""

@@ -16,7 +16,7 @@ from tocsin.api.http.openapi import LAST_EVENT_ID, request_docs, response_docs
 from tocsin.api.http.parameters import EventParameters
 from tocsin.api.http.problems import RequestRejected
 from tocsin.api.http.routing import reauthorize
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import InvalidInput
 from tocsin.services.common.scope import CallerScope
 

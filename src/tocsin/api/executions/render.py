@@ -10,12 +10,12 @@ from tocsin.api.executions.schemas import (
     OutputChunkOut,
     OutputOut,
 )
-from tocsin.domain.codec import attempts_to_json
-from tocsin.domain.counters import lateness
-from tocsin.domain.deferred import DeferredAttempt, Phase
+from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
 from tocsin.domain.dependencies.model import Need
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.jobs.codec import attempts_to_json
+from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.executions.service import OutputPage
 

@@ -11,12 +11,12 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
-from tocsin.domain.deferred import DeferredRun, WorkerResult
+from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult
+from tocsin.domain.deferred.report_token import REPORT_PATH
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.execution import ErrorKind, State
-from tocsin.domain.job import Json
-from tocsin.domain.output import MAX_APPEND, MAX_OFFSET
-from tocsin.domain.report_token import REPORT_PATH
+from tocsin.domain.executions.model import ErrorKind, State
+from tocsin.domain.executions.output import MAX_APPEND, MAX_OFFSET
+from tocsin.domain.jobs.model import Json
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.jobs.targets.http_schema import MAX_DEPTH

@@ -32,8 +32,8 @@ from tocsin.api.jobs.schemas import JobStatusOut
 from tocsin.api.pools.render import pool_wait_json
 from tocsin.api.system.render import job_stats_json
 from tocsin.api.system.schemas import JobStatsOut
-from tocsin.domain.access import Action
-from tocsin.domain.execution import State
+from tocsin.domain.access.grants import Action
+from tocsin.domain.executions.model import State
 from tocsin.services.executions.retries import RetriesIn
 from tocsin.services.executions.retry_scheduler import BulkRetryResult
 from tocsin.services.executions.service import RequestedExecution

@@ -7,8 +7,8 @@ from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.pools.schemas import PoolWaitOut
-from tocsin.domain.deferred import Phase
-from tocsin.domain.execution import ErrorKind, Reason, State, TriggerKind
+from tocsin.domain.deferred.attempts import Phase
+from tocsin.domain.executions.model import ErrorKind, Reason, State, TriggerKind
 
 
 class AttemptTimings(TypedDict):

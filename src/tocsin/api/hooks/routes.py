@@ -19,9 +19,9 @@ from tocsin.api.http.problems import RequestRejected
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import LazyRoute
 from tocsin.api.http.schemas import Instant
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.hooks import HOOK_PATH
+from tocsin.domain.hooks.model import HOOK_PATH
 from tocsin.domain.instant import format_instant
 from tocsin.services.hooks.deliveries import Delivery
 

@@ -5,7 +5,7 @@ import re
 from starlette.requests import Request
 
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.services.common.versions import VersionCondition
 
 _TAG = re.compile(r'(?:W/)?"([\x21\x23-\x7e]*)"|(\d{1,18})')

@@ -8,9 +8,9 @@ from pydantic import BaseModel, Field, WithJsonSchema
 from tocsin.api.http.paging import DEFAULT_LIMIT, MAX_CURSOR, MAX_LIMIT
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.instant import DAY, MINUTE, Millis, parse_instant
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.services.jobs.previews import DEFAULT_COUNT, MAX_COUNT
 
 MAX_WINDOW: Millis = 7 * DAY

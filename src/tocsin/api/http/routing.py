@@ -19,7 +19,7 @@ from tocsin.api.auth.permissions import RoutePermission, get_route_permission
 from tocsin.api.http.lenient_body import warn_of_unread_body
 from tocsin.api.http.problems import RequestRejected, handle_exception
 from tocsin.api.http.warnings import add_warning_header, warn
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
 
 _WARNING_ATTRIBUTE = "tocsin_undeclared_parameters"

@@ -12,9 +12,9 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.responses import json_response
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.dependencies.model import Parent
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 
 

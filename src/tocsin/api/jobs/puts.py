@@ -11,7 +11,7 @@ from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
 from tocsin.api.jobs.put_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
 from tocsin.api.jobs.routes import PREFIX
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.jobs.schemas import BatchIn
 from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter
 

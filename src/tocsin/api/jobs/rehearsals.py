@@ -16,7 +16,7 @@ from tocsin.api.http.schemas import Instant
 from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.examples import REHEARSAL
 from tocsin.api.jobs.routes import PREFIX
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.rehearsal import Kind
 from tocsin.services.jobs.rehearsals import RehearsalIn, RehearsalService
 

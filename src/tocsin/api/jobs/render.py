@@ -7,10 +7,10 @@ from typing import Any, cast
 from tocsin.api.executions.render import summary_json
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.jobs.schemas import JobOut, JobStatusOut, PreviewOut
-from tocsin.domain.codec import spec_to_json
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import format_instant, format_optional
-from tocsin.domain.job import JobSpec
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.services.executions.service import JobState

@@ -32,8 +32,8 @@ from tocsin.api.jobs.render import job_json
 from tocsin.api.jobs.responses import batch_response, job_response
 from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
-from tocsin.domain.access import Action
-from tocsin.domain.execution import State
+from tocsin.domain.access.grants import Action
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.slots import SlotLimiter

@@ -14,7 +14,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.jobs.examples import PREVIEW
 from tocsin.api.jobs.render import preview_json
 from tocsin.api.jobs.schemas import PreviewOut
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.jobs.previews import preview, preview_unsaved
 from tocsin.services.jobs.schemas import PreviewIn
 

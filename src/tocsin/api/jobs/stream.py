@@ -26,7 +26,7 @@ from tocsin.api.http.problems import (
 from tocsin.api.http.routing import reauthorize
 from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.lines import render_created_line
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.stream import JobStream, Outcome, ReplayedJob, StreamLine

@@ -6,7 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.executions.schemas import AttemptOut
-from tocsin.domain.codec import attempts_to_json
+from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.services.jobs.trials import RedactedRequest, SentRequest, Trial
 
 

@@ -11,7 +11,7 @@ from tocsin.api.http.parameters import ExecutionRef
 from tocsin.api.http.responses import json_response
 from tocsin.api.jobs.examples import JOB
 from tocsin.api.jobs.trial_schemas import SentOut, TrialOut, sent_request_json, trial_json
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.jobs.schemas import JobIn
 
 

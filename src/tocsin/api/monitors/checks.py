@@ -27,7 +27,7 @@ from tocsin.api.monitors.check_render import (
     pings_json,
     status_changes_json,
 )
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import CapacityExceeded, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import SECOND
 from tocsin.domain.monitors.model import REPORTS_KEPT, Health

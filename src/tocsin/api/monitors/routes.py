@@ -48,7 +48,7 @@ from tocsin.api.monitors.schemas import (
 )
 from tocsin.api.monitors.source import identify_sender
 from tocsin.api.resources.documents import DryRunQuery
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.monitors.model import Health
 from tocsin.services.common.instants import require_instant
 from tocsin.services.common.validation import validate_input

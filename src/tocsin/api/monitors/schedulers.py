@@ -25,7 +25,7 @@ from tocsin.api.monitors.render import (
 )
 from tocsin.api.monitors.schemas import HeartbeatOut, SchedulerOut, SchedulerReportOut
 from tocsin.api.monitors.source import identify_sender
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_instant
 from tocsin.domain.monitors.model import MonitorOrigin
 from tocsin.services.monitors.registration import RegisteredProgram

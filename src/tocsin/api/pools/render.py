@@ -2,7 +2,7 @@
 
 from tocsin.api.pools.schemas import PoolEntryOut, PoolWaitOut
 from tocsin.domain.instant import format_instant, format_optional
-from tocsin.domain.pools import describe_wait
+from tocsin.domain.pools.model import describe_wait
 from tocsin.store.port.pools import PoolEntry, PoolWait
 
 

@@ -14,7 +14,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.pools.render import pool_entry_json
 from tocsin.api.pools.schemas import PoolList, PoolOut, PoolPurgeOut, PoolQueueOut
 from tocsin.api.resources.documents import DocumentRef, add_document_routes, document_json
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_optional
 from tocsin.services.pools.schemas import PoolIn
 from tocsin.services.pools.service import PoolService, state_json

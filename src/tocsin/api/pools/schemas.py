@@ -6,7 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import DurationText, Instant, page_schema
-from tocsin.domain.pools import WaitReason
+from tocsin.domain.pools.model import WaitReason
 
 HeldUntil: TypeAlias = Annotated[
     Instant | None,

@@ -22,7 +22,7 @@ from tocsin.api.reliability.schemas import (
     ReportParameters,
 )
 from tocsin.api.resources.documents import add_document_routes, document_json
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import format_instant
 from tocsin.domain.reliability.digest import Frequency, send_time

@@ -15,9 +15,9 @@ from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant
 from tocsin.api.http.warnings import warn
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_instant
-from tocsin.domain.resources import plural
+from tocsin.domain.resources.kinds import plural
 from tocsin.services.common.documents import DocumentService
 from tocsin.services.resources.breakage import list_broken_users
 from tocsin.services.resources.handlers import make_handlers

@@ -17,9 +17,9 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.problems import error_response
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Problem, page_schema
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import Forbidden
-from tocsin.domain.resources import KINDS, plural
+from tocsin.domain.resources.kinds import KINDS, plural
 from tocsin.services.common.validation import validate_input
 from tocsin.services.resources.export import export_resources
 from tocsin.services.resources.planner import Plan, Planner

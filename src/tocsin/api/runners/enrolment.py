@@ -20,7 +20,7 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.runners import protocol
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_instant
 from tocsin.services.common.validation import validate_input
 from tocsin.services.runners.enrolment import EnrolmentToken, EnrolmentTokenIn

@@ -21,12 +21,12 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
-from tocsin.domain.command_runs import CommandResult
+from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.calls.placeholders import Template
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import DAY, SECOND
-from tocsin.domain.placeholder import Template
-from tocsin.domain.run_values import placeholder_values
-from tocsin.domain.runners import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
+from tocsin.domain.runners.command_runs import CommandResult
+from tocsin.domain.runners.model import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
 from tocsin.services.common.validation import validate_input
 from tocsin.services.runners.polls import STORE_TIMEOUT
 from tocsin.services.runners.runs import TakenRun, run_id

@@ -15,11 +15,11 @@ from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.instant import format_instant
-from tocsin.domain.masking import mask_credentials
-from tocsin.domain.runner_instances import clone_hosts
-from tocsin.domain.runners import Runner
+from tocsin.domain.runners.instances import clone_hosts
+from tocsin.domain.runners.model import Runner
+from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.services.runners.registry import AllowSchedules, RunnerChangeIn, RunnerIn
 
 PREFIX = "/api/v1/runners"

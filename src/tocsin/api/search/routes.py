@@ -13,7 +13,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import page_schema
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.alerts.incident import SubjectKind
 
 

@@ -20,7 +20,7 @@ from tocsin.api.secrets.schemas import (
     secret_json,
     signing_json,
 )
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.secrets.schemas import RotationIn, SecretIn
 from tocsin.services.secrets.service import SecretService
 

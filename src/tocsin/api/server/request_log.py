@@ -10,8 +10,8 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from tocsin.api.http.problems import internal_error_response
 from tocsin.api.server.headers import security_headers
-from tocsin.domain.masking import mask_credentials
-from tocsin.domain.report_token import REPORT_PATH
+from tocsin.domain.deferred.report_token import REPORT_PATH
+from tocsin.domain.secrets.text_masking import mask_credentials
 
 log = structlog.stdlib.get_logger("tocsin.api")
 

@@ -21,7 +21,7 @@ _SOURCES = (
     "client/state.py",
     "client/tls.py",
     "domain/__init__.py",
-    "domain/secret_forms.py",
+    "domain/secrets/encodings.py",
     "files.py",
     "standalone/**/*.py",
 )

@@ -10,9 +10,9 @@ from tocsin.api.executions.render import execution_duration_ms
 from tocsin.api.http.schemas import Instant
 from tocsin.api.system.render import success_ratio
 from tocsin.api.system.schemas import PercentilesOut, SuccessRatio
-from tocsin.domain.counters import lateness
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.stats.counters import lateness
 from tocsin.services.stats.job_history import CalendarDay, RecentExecutions
 
 

@@ -14,7 +14,7 @@ from tocsin.api.stats.insight_schemas import (
     calendar_json,
     recent_executions_json,
 )
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.schedule.zone_hints import check_zone
 

@@ -9,7 +9,7 @@ from tocsin.api.alerts.schemas import ScopeOut
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.domain.alerts.codec import scope_to_json
 from tocsin.domain.instant import format_instant, format_optional
-from tocsin.domain.timeline_periods import BandKind, TimelinePeriod
+from tocsin.domain.stats.timeline_periods import BandKind, TimelinePeriod
 
 
 class BandOut(TypedDict):

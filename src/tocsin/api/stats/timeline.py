@@ -22,7 +22,7 @@ from tocsin.api.stats.timeline_schemas import (
     job_timelines_json,
     timeline_json,
 )
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, HOUR, Millis
 

@@ -7,9 +7,9 @@ from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import DurationText, Instant
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import format_instant
-from tocsin.domain.spans import Span
+from tocsin.domain.stats.timeline_spans import Span
 from tocsin.services.stats.timeline import Timeline
 from tocsin.services.stats.timeline_rows import TimelineRow, TimelineRows
 

@@ -12,7 +12,7 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.api.system.cluster_schemas import EXAMPLE, ClusterOut, cluster_json
 from tocsin.api.system.replication_schemas import MemberOut
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.services.access.members import MemberIn
 
 

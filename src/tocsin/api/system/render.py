@@ -10,12 +10,12 @@ from tocsin.api.system.schemas import (
     PercentilesOut,
     StatsOut,
 )
-from tocsin.domain.counters import ExecutionCounters
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import State
+from tocsin.domain.executions.missed_runs import success_rate
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import MINUTE, Millis, format_instant
-from tocsin.domain.job import JobStatus
-from tocsin.domain.missed_runs import success_rate
+from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.services.stats.service import JobStats, Overview, Percentiles
 from tocsin.store.port import StorageLimits, StorageUsage
 

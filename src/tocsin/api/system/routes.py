@@ -13,7 +13,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.system.metrics import MetricsText, metrics_endpoint
 from tocsin.api.system.render import stats_json
 from tocsin.api.system.schemas import HealthOut, ReadyOut, StatsOut
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import StoreError
 from tocsin.services.stats.service import HEALTH_WINDOW

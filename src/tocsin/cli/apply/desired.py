@@ -15,7 +15,7 @@ from tocsin.cli.files.definitions import (
     parse_documents,
 )
 from tocsin.cli.files.text_input import input_name, read_input
-from tocsin.domain.resources import SECTIONS
+from tocsin.domain.resources.kinds import SECTIONS
 from tocsin.services.common.ids import is_name
 
 

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from tocsin.cli.display.terminal import sanitize
 from tocsin.cli.display.yaml_text import yaml_list_lines, yaml_scalar
-from tocsin.domain.import_source import SOURCE_KEY
+from tocsin.domain.resources.import_source import SOURCE_KEY
 from tocsin.importers.entries import ImportedEntry
 from tocsin.importers.errors import SkippedEntry
 from tocsin.importers.references import find_set_options

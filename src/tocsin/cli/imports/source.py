@@ -6,7 +6,7 @@ from contextlib import suppress
 from pathlib import Path
 
 from tocsin.cli.imports.runner_files import current_user
-from tocsin.domain.import_source import PIPE
+from tocsin.domain.resources.import_source import PIPE
 
 _REMOTE = re.compile(r"^\s*url *= *\S*?([\w.-]+?)(?:\.git)?/?\s*$", re.MULTILINE)
 

@@ -11,7 +11,7 @@ from tocsin.cli.remote.api import resource_path
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.calendars.model import WEEKDAYS
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.schedule.day_parsing import parse_date
 from tocsin.domain.schedule.open_days import OpenDays, open_days_from_states
 

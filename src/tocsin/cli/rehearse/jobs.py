@@ -13,10 +13,10 @@ from tocsin.cli.display.output import print_note
 from tocsin.cli.files.definitions import JOBS
 from tocsin.cli.rehearse.calendars import fetch_calendars, read_calendars, with_calendar
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.domain.codec import spec_from_json
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.codec import spec_from_json
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.rehearsal import ProposedChange
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import zone_names

@@ -7,7 +7,7 @@ from tocsin.cli.common.times import format_in_zone, format_time_span
 from tocsin.cli.display.output import ListTable, console, print_json
 from tocsin.cli.rehearse.formats import OutputFormat
 from tocsin.domain.instant import Millis, format_instant
-from tocsin.domain.job import Job, MisfirePolicy
+from tocsin.domain.jobs.model import Job, MisfirePolicy
 from tocsin.domain.rehearsal import MissedFires, SimulatedOutage, simulate_outage
 from tocsin.domain.rehearsal.finding import format_fire_count
 

@@ -20,9 +20,9 @@ from tocsin.delivery.auth.tokens import (
 )
 from tocsin.delivery.http import CallFailed, HttpRequest
 from tocsin.delivery.http.url import parse_url
-from tocsin.domain.aws import equivalent_status
-from tocsin.domain.credentials import Credential
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.calls.aws import equivalent_status
+from tocsin.domain.credentials.model import Credential
+from tocsin.domain.secrets.value_masking import Mask
 
 ROLE_LIFETIME = 3_600
 """The session length in seconds for an assumed role: the longest that every role allows."""

@@ -15,12 +15,12 @@ from tocsin.delivery.http import CallFailed, HttpOutcome, HttpRequest
 from tocsin.delivery.http.outcome import build_outcome
 from tocsin.delivery.http.trace import CallTrace
 from tocsin.delivery.http.url import parse_url
-from tocsin.domain.credentials import Credential, CredentialType, CredentialUse
+from tocsin.domain.credentials.model import Credential, CredentialType, CredentialUse
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.domain.extras import MissingExtra
 from tocsin.domain.instant import Millis
-from tocsin.domain.secret_mask import Mask
-from tocsin.domain.secrets import SecretUnavailable
+from tocsin.domain.secrets.references import SecretUnavailable
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.engine.clock import Clock
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.secrets.vault import Vault

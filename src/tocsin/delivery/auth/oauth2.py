@@ -10,8 +10,8 @@ from authlib.oauth2.auth import ClientAuth
 
 from tocsin.delivery.auth.tokens import Headers, Send, Token, form_request, require_success
 from tocsin.delivery.http import CallFailed
-from tocsin.domain.credentials import Credential
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.credentials.model import Credential
+from tocsin.domain.secrets.value_masking import Mask
 
 DEFAULT_LIFETIME = 300.0
 """Seconds for which a token without ``expires_in`` is used."""

@@ -23,9 +23,9 @@ from tocsin.delivery.http import (
     system_context,
 )
 from tocsin.delivery.http.url import parse_url
-from tocsin.domain.credentials import SECRET_FIELDS, Credential
+from tocsin.domain.credentials.model import SECRET_FIELDS, Credential
 from tocsin.domain.instant import DAY, format_instant
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.engine.clock import Clock
 from tocsin.services.credentials.keys import check_keys, parse_certificates, parse_private_key
 

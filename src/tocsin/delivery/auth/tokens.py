@@ -10,7 +10,7 @@ from math import inf
 from typing import ClassVar, TypeAlias, TypeVar
 
 from tocsin.delivery.http import CallFailed, HttpOutcome, HttpRequest
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.secrets.value_masking import Mask
 
 FETCH_TIMEOUT = 10.0
 """Seconds that a provider has to issue a token."""

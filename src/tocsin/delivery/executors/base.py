@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from typing import Protocol
 
-from tocsin.domain.execution import ErrorKind, ResponseExcerpt
+from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.domain.value import Value
 from tocsin.store.port import Claim
 

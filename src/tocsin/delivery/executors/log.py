@@ -6,8 +6,8 @@ import structlog
 from typing_extensions import override
 
 from tocsin.delivery.executors.base import Executor, Outcome
-from tocsin.domain.placeholder import Template
-from tocsin.domain.run_values import placeholder_values
+from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.calls.placeholders import Template
 from tocsin.domain.targets.log import LogTarget
 from tocsin.store.port import Claim
 

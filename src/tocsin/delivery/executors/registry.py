@@ -5,11 +5,11 @@ from collections.abc import Callable, Sequence
 from tocsin.delivery.credentials import MissingSecret, resolve_secret_values
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.executors.log import LogExecutor
-from tocsin.domain.credentials import CAPABILITY
-from tocsin.domain.deferral import DEFERRED_CAPABILITY
-from tocsin.domain.execution import Attempt, ErrorKind
-from tocsin.domain.secret_mask import Mask
-from tocsin.domain.secrets import SecretUnavailable
+from tocsin.domain.credentials.model import CAPABILITY
+from tocsin.domain.deferred.settings import DEFERRED_CAPABILITY
+from tocsin.domain.executions.model import Attempt, ErrorKind
+from tocsin.domain.secrets.references import SecretUnavailable
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.caller import Caller, CallResult, NotStarted

@@ -11,10 +11,10 @@ from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.http import NotSent
 from tocsin.delivery.queues.message import Message
 from tocsin.delivery.queues.sqs import SqsError, SqsQueue
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.extras import is_installed
-from tocsin.domain.job import DeliveryMode
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.jobs.model import DeliveryMode
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.sqs import STANDARD_ATTRIBUTES, SqsTarget
 from tocsin.engine.caller import NotStarted
 from tocsin.store.port import Claim

@@ -21,8 +21,8 @@ from tocsin.delivery.http.tls_stream import HandshakeRunner
 from tocsin.delivery.http.trace import CallTrace, ConnectTimings
 from tocsin.delivery.http.tunnel import open_tunnel
 from tocsin.delivery.http.url import Url
-from tocsin.domain.networks import literal_address
-from tocsin.domain.proxy import Proxy, ProxyRules
+from tocsin.domain.calls.networks import literal_address
+from tocsin.domain.calls.proxy import Proxy, ProxyRules
 
 Destination: TypeAlias = Url | Proxy
 """The host to connect to."""

@@ -2,7 +2,7 @@
 
 from typing import Protocol
 
-from tocsin.domain.egress import EgressRules
+from tocsin.domain.calls.egress import EgressRules
 
 _MAX_CACHED = 65_536
 

@@ -8,7 +8,7 @@ from msgspec import Struct
 
 from tocsin.delivery.http.failure import FailureKind
 from tocsin.delivery.http.url import Url
-from tocsin.domain.execution import RedirectStep, Timings
+from tocsin.domain.executions.model import RedirectStep, Timings
 
 
 @dataclass(kw_only=True, slots=True)

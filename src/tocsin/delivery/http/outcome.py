@@ -7,7 +7,7 @@ from tocsin.delivery.http.failure import CallFailed, DeadlinePassed, FailureKind
 from tocsin.delivery.http.headers import parse_headers
 from tocsin.delivery.http.message import HttpOutcome
 from tocsin.delivery.http.trace import CallTrace
-from tocsin.domain.execution import Timings
+from tocsin.domain.executions.model import Timings
 
 
 def failure_outcome(trace: CallTrace, failure: CallFailed, timeout: float) -> HttpOutcome:

@@ -6,8 +6,8 @@ from urllib.parse import urljoin
 
 from tocsin.delivery.http.failure import CallFailed
 from tocsin.delivery.http.url import Url, parse_url
-from tocsin.domain.credential_names import is_credential_name
-from tocsin.domain.execution import RedirectStep
+from tocsin.domain.executions.model import RedirectStep
+from tocsin.domain.secrets.credential_names import is_credential_name
 
 _REWRITES_POST = frozenset({301, 302})
 _SEE_OTHER = 303

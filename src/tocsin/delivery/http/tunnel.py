@@ -10,7 +10,7 @@ from tocsin.delivery.http.connection import Connection
 from tocsin.delivery.http.failure import CallFailed, FailureKind
 from tocsin.delivery.http.response import TLS_ALERT, ResponseReader
 from tocsin.delivery.http.url import Url
-from tocsin.domain.proxy import Proxy, tunnel_target
+from tocsin.domain.calls.proxy import Proxy, tunnel_target
 
 _SCHEME = re.compile(rb"[A-Za-z][A-Za-z0-9-]{0,30}")
 

@@ -15,7 +15,7 @@ from tocsin.delivery.http.tls import describe_handshake_error, describe_ssl_erro
 from tocsin.delivery.queues.amqp_pool import ConnectionPool
 from tocsin.delivery.queues.message import Message
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.targets.amqp import MAX_ROUTING_KEY, NACK, AmqpTarget
 from tocsin.domain.targets.http import BasicAuth
 from tocsin.engine.caller import NotStarted

@@ -6,8 +6,8 @@ from tocsin.delivery.request import (
     CompiledTarget,
     standard_headers,
 )
-from tocsin.domain.placeholder import Template
-from tocsin.domain.run_values import placeholder_values
+from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.calls.placeholders import Template
 from tocsin.domain.targets.http import BodyKind
 from tocsin.domain.targets.message import MessageTarget
 from tocsin.store.port import Claim

@@ -11,7 +11,7 @@ import orjson
 from tocsin.delivery.auth.client import AuthenticatedClient
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.http import HttpRequest
-from tocsin.domain.execution import ErrorKind
+from tocsin.domain.executions.model import ErrorKind
 
 MAX_RESPONSE = 2**16
 MAX_RECEIVE_RESPONSE = 2**26

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.dependencies.waits import describe_unmet
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 
 MAX_NAMES = 400

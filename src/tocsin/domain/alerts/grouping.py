@@ -7,6 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from tocsin.domain.access.audit import SYSTEM, Actor
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE, Closing, Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.job_signals import check_run_limits
@@ -28,7 +29,6 @@ from tocsin.domain.alerts.policy import (
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
-from tocsin.domain.audit import SYSTEM, Actor
 from tocsin.domain.instant import MINUTE, Millis
 
 JOIN_WINDOW: Millis = 5 * MINUTE

@@ -8,9 +8,9 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from tocsin.domain.alerts.job_signals import is_miss
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
-from tocsin.domain.job import JobSpec, Overlap
+from tocsin.domain.jobs.model import JobSpec, Overlap
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.schedule import Schedule
 

@@ -26,13 +26,13 @@ from tocsin.domain.alerts.job_signals import (
 )
 from tocsin.domain.alerts.policy import Rule, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.counters import lateness
-from tocsin.domain.deferred import DeferredAttempt, Phase, missing_worker_signal
+from tocsin.domain.deferred.attempts import DeferredAttempt, Phase, missing_worker_signal
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State
+from tocsin.domain.executions.after_attempt import was_rescheduled
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.settle import was_rescheduled
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.stats.counters import lateness
 
 SKIP_WINDOW = 20
 """The number of a job's latest fire times to which a rule's ``skipped_percent`` refers."""

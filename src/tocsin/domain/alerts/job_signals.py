@@ -8,14 +8,14 @@ from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.policy import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
-from tocsin.domain.counters import lateness
 from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import Attempt, Execution, Reason
+from tocsin.domain.executions.model import Attempt, Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.job import Job, Overlap
+from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.domain.monitors.due_times import run_time_limit
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import Run
+from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription, one_line_cause
 
 MAX_ERROR = 500

@@ -4,10 +4,10 @@ from collections.abc import Sequence
 from typing import Final
 
 from tocsin.domain.alerts.notification import RunOutput
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.terminal import plain_text
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import cut_masked
-from tocsin.domain.terminal import plain_text
 
 HEAD: Final = 5_000
 TAIL: Final = 15_000

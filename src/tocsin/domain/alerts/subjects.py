@@ -5,11 +5,11 @@ from dataclasses import dataclass, replace
 from tocsin.domain.alerts.incident import Link, Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.state import REOPEN_QUIET, REOPEN_WITHIN
-from tocsin.domain.execution import fire_time_from_id
+from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.masking import mask_credentials
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.secrets.text_masking import mask_credentials
 
 MAX_DETAIL = 500
 """How many characters of a job's description and of its target an incident keeps."""

@@ -8,14 +8,14 @@ from dataclasses import dataclass, replace
 from enum import StrEnum
 from itertools import groupby
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Closing, Subject
 from tocsin.domain.alerts.policy import FOREVER, Silence
 from tocsin.domain.alerts.state import IncidentState
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.execution import fire_time_from_id
+from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import MINUTE, SECOND, Millis, parse_instant
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule.open_days import OpenDays
 
 MERGE_WITHIN: Millis = MINUTE

@@ -2,11 +2,11 @@
 
 from msgspec.structs import replace
 
-from tocsin.domain.backfill.model import Backfill
-from tocsin.domain.backfill.pacing import is_held
+from tocsin.domain.backfills.model import Backfill
+from tocsin.domain.backfills.pacing import is_held
 from tocsin.domain.components.problem import BACKFILL_FAILING, Problem
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.zones import format_local_time
 
 

@@ -4,7 +4,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.components.problem import JOB_RETIRED, Problem
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 
 REPORTED_FOR: Millis = DAY
 """After this long, a retirement is taken to be intended."""

@@ -12,8 +12,8 @@ from tocsin.domain.components.problem import (
     Problem,
 )
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.runner_instances import clone_hosts
-from tocsin.domain.runners import Runner, RunnerStatus
+from tocsin.domain.runners.instances import clone_hosts
+from tocsin.domain.runners.model import Runner, RunnerStatus
 
 LONG_GONE: Millis = 7 * DAY
 """A runner that has been offline for longer when it is first noticed has been retired."""

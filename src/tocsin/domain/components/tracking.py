@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from msgspec.structs import replace
 
-from tocsin.domain.access import DEFAULT_NAMESPACE
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.policy import FOREVER, AlertPolicy
 from tocsin.domain.alerts.signal import Signal, SignalKind

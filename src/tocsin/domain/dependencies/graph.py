@@ -7,8 +7,8 @@ from msgspec.structs import replace
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobSpec, JobStatus
-from tocsin.domain.lifecycle import JobChange, JobDefinition, JobView, plan_edit
+from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition, JobView, plan_edit
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand

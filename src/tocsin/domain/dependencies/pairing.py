@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.due_times import earliest_report_time, run_time_limit
 from tocsin.domain.monitors.ingest import apply_classified_report
 from tocsin.domain.monitors.model import Monitor, MonitorSpec

@@ -8,14 +8,14 @@ from msgspec.structs import replace
 
 from tocsin.domain.dependencies.model import Need, ParentWait
 from tocsin.domain.dependencies.pairing import LinkedParent, find_need
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.deadlines import miss_deadline
 from tocsin.domain.monitors.due_times import run_deadline
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import Outage
-from tocsin.domain.run_context import update_context
 from tocsin.domain.value import Value
 
 LAST_RUN_WAIT: Millis = DAY

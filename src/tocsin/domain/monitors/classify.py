@@ -3,8 +3,8 @@
 from msgspec.structs import replace
 
 from tocsin.domain.duration import format_duration
+from tocsin.domain.executions.keywords import describe_mismatch, find_keyword
 from tocsin.domain.instant import Millis
-from tocsin.domain.keywords import describe_mismatch, find_keyword
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
 from tocsin.domain.monitors.state import Report, ReportStatus
 

@@ -1,10 +1,10 @@
 """The error line, output excerpt and hint shown in a monitor's alert."""
 
+from tocsin.domain.executions.terminal import plain_text
 from tocsin.domain.instant import HOUR, MINUTE, Millis
-from tocsin.domain.masking import mask_credentials
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report
-from tocsin.domain.terminal import plain_text
+from tocsin.domain.secrets.text_masking import mask_credentials
 
 MAX_ERROR = 500
 MAX_OUTPUT = 1_000

@@ -8,7 +8,7 @@ from msgspec import field
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.duration import Duration
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
 

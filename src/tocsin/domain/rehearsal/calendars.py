@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from tocsin.domain.calendars.edits import edit_job, edit_schedule
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.rehearsal.changes import fire_change_findings
 from tocsin.domain.rehearsal.finding import Finding, Kind, merge_findings
 from tocsin.domain.rehearsal.local_time import years_after

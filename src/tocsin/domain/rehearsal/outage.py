@@ -5,11 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from tocsin.domain.duration import format_duration
-from tocsin.domain.execution import Reason, State
-from tocsin.domain.instant import Millis, format_instant
-from tocsin.domain.job import Job, JobStatus, MisfirePolicy
-from tocsin.domain.planning import (
+from tocsin.domain.claims.planning import (
     ClaimWindow,
     LiveCounts,
     Timer,
@@ -17,6 +13,10 @@ from tocsin.domain.planning import (
     first_timer,
     plan_fires,
 )
+from tocsin.domain.duration import format_duration
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy
 
 _UNLIMITED_CAPACITY = 1_000_000_000
 """The claim capacity in a simulation. It affects only when calls start, not whether they do."""

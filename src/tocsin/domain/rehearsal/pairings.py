@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 from tocsin.domain.dependencies.pairing import newest_at_or_before
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.rehearsal.date_format import LocalDays
 from tocsin.domain.rehearsal.finding import Finding, Kind
 from tocsin.domain.rehearsal.schedule_findings import list_clock_changes

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Any, TypeAlias
 
 from tocsin.domain.instant import MINUTE, Millis, format_instant
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.rehearsal.bursts import find_peak_minute, max_calls_per_minute
 from tocsin.domain.rehearsal.changes import fire_change_findings
 from tocsin.domain.rehearsal.date_format import LocalDays

@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.job import Overlap
+from tocsin.domain.jobs.model import Overlap
 from tocsin.domain.rehearsal.date_format import LocalDays, format_times
 from tocsin.domain.rehearsal.finding import Finding, Kind
 from tocsin.domain.rehearsal.local_time import TimeOfDay

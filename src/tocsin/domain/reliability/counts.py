@@ -6,10 +6,10 @@ from typing import TypeAlias
 
 from msgspec import Struct
 
-from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.executions.missed_runs import ON_TIME, count_missed, success_rate
+from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.job import Job
-from tocsin.domain.missed_runs import ON_TIME, count_missed, success_rate
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import Outage, Transition
 from tocsin.domain.reliability.period import Day

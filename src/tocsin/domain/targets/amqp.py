@@ -6,8 +6,8 @@ from urllib.parse import urlsplit
 
 from typing_extensions import override
 
-from tocsin.domain.execution import Attempt, ErrorKind
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.model import Attempt, ErrorKind
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.message import MessageTarget
 

@@ -7,17 +7,17 @@ from typing import Any, ClassVar, Self
 
 import msgspec
 
-from tocsin.domain.access import Action
-from tocsin.domain.aws import equivalent_status
-from tocsin.domain.credentials import CredentialUse
-from tocsin.domain.deferral import Deferral
-from tocsin.domain.execution import Attempt, ErrorKind
+from tocsin.domain.access.grants import Action
+from tocsin.domain.calls.aws import equivalent_status
+from tocsin.domain.calls.placeholders import SINCE_NAMES, find_templates
+from tocsin.domain.credentials.model import CredentialUse
+from tocsin.domain.deferred.settings import Deferral
+from tocsin.domain.executions.keywords import Keywords
+from tocsin.domain.executions.model import Attempt, ErrorKind
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.keywords import Keywords
-from tocsin.domain.placeholder import SINCE_NAMES, find_templates
-from tocsin.domain.redaction import mask_sensitive
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.secrets import find_secret_refs
+from tocsin.domain.secrets.redaction import mask_sensitive
+from tocsin.domain.secrets.references import find_secret_refs
 from tocsin.domain.targets.description import AttemptDescription, one_line_cause
 from tocsin.domain.value import Value
 

@@ -7,20 +7,20 @@ from msgspec import field
 from msgspec.structs import replace
 from typing_extensions import override
 
-from tocsin.domain.access import Action
-from tocsin.domain.deferral import Deferral, OnSilence
+from tocsin.domain.access.grants import Action
+from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.duration import format_duration, parse_duration
-from tocsin.domain.execution import Attempt, ErrorKind
+from tocsin.domain.executions.keywords import Keywords, keywords_from_json, keywords_to_json
+from tocsin.domain.executions.model import Attempt, ErrorKind
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.executions.terminal import plain_text
 from tocsin.domain.instant import DAY, MINUTE, Millis
-from tocsin.domain.keywords import Keywords, keywords_from_json, keywords_to_json
-from tocsin.domain.masking import mask_credentials
-from tocsin.domain.redaction import MASK, mask_sensitive
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.secrets import find_secret_refs
+from tocsin.domain.secrets.redaction import MASK, mask_sensitive
+from tocsin.domain.secrets.references import find_secret_refs
+from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription, fingerprint
 from tocsin.domain.targets.shared_output import select_shared_lines
-from tocsin.domain.terminal import plain_text
 
 START_TIMEOUT: Millis = 5 * MINUTE
 HEARTBEAT_TIMEOUT: Millis = MINUTE

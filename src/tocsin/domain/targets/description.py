@@ -4,10 +4,10 @@ import re
 from hashlib import blake2b
 from typing import Final
 
-from tocsin.domain.excerpts import summary_line
+from tocsin.domain.executions.excerpts import summary_line
+from tocsin.domain.executions.terminal import plain_text
 from tocsin.domain.instant import Millis
-from tocsin.domain.masking import mask_credentials
-from tocsin.domain.terminal import plain_text
+from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.domain.value import Value
 
 MAX_CAUSE: Final = 500

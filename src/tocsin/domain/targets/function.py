@@ -6,8 +6,8 @@ from typing import Any, ClassVar, Self
 from msgspec.structs import replace
 from typing_extensions import override
 
-from tocsin.domain.execution import Attempt, ErrorKind
-from tocsin.domain.retry import RetryPolicy
+from tocsin.domain.executions.model import Attempt, ErrorKind
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription, fingerprint
 from tocsin.domain.targets.http import HttpTarget

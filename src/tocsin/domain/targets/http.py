@@ -10,15 +10,20 @@ from msgspec import convert, to_builtins
 from msgspec.structs import asdict, replace
 from typing_extensions import override
 
-from tocsin.domain.credentials import CAPABILITY, CredentialUse
-from tocsin.domain.deferral import DEFERRED_CAPABILITY, Deferral
+from tocsin.domain.credentials.model import CAPABILITY, CredentialUse
+from tocsin.domain.deferred.settings import DEFERRED_CAPABILITY, Deferral
 from tocsin.domain.duration import format_duration, parse_duration
-from tocsin.domain.execution import Attempt, ErrorKind
+from tocsin.domain.executions.keywords import Keywords, keywords_from_json, keywords_to_json
+from tocsin.domain.executions.model import Attempt, ErrorKind
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import Millis
-from tocsin.domain.keywords import Keywords, keywords_from_json, keywords_to_json
-from tocsin.domain.redaction import SENSITIVE_URL, mask_sensitive, masked_url, url_for_display
-from tocsin.domain.retry import RetryPolicy
-from tocsin.domain.secrets import SIGNING_FIELD, find_secret_refs
+from tocsin.domain.secrets.redaction import (
+    SENSITIVE_URL,
+    mask_sensitive,
+    masked_url,
+    url_for_display,
+)
+from tocsin.domain.secrets.references import SIGNING_FIELD, find_secret_refs
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.value import Json, Value

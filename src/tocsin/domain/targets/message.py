@@ -6,8 +6,8 @@ from typing import Any
 from msgspec.structs import replace
 from typing_extensions import override
 
-from tocsin.domain.execution import Attempt
-from tocsin.domain.redaction import url_for_display
+from tocsin.domain.executions.model import Attempt
+from tocsin.domain.secrets.redaction import url_for_display
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.http import HttpTarget

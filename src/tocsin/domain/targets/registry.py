@@ -5,7 +5,7 @@ from typing import Any, ClassVar, Self
 
 from typing_extensions import override
 
-from tocsin.domain.redaction import MASK
+from tocsin.domain.secrets.redaction import MASK
 from tocsin.domain.targets.amqp import AmqpTarget
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.command import CommandTarget

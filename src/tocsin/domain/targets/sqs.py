@@ -6,7 +6,7 @@ from typing import Any, ClassVar, Self
 
 from typing_extensions import override
 
-from tocsin.domain.credentials import CredentialUse
+from tocsin.domain.credentials.model import CredentialUse
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.message import MessageTarget
 

@@ -1,7 +1,7 @@
 """Starting the runs of backfills."""
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.backfill.pacing import is_check_due
+from tocsin.domain.backfills.pacing import is_check_due
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock

@@ -5,7 +5,7 @@ from collections.abc import Callable
 import structlog
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.engine.clock import MAX_ROUND_TRIP, Clock, SharedClock, SystemClock
 from tocsin.store.port import NodeStore
 

@@ -3,11 +3,11 @@
 from collections.abc import Callable
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.execution import Execution
+from tocsin.domain.claims.clock_rewind import rewind_execution
+from tocsin.domain.executions.after_attempt import rescue_execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import Job
-from tocsin.domain.rewind import rewind_execution
-from tocsin.domain.settle import rescue_execution
+from tocsin.domain.jobs.model import Job
 from tocsin.engine.clock import Clock, JumpDetector
 from tocsin.engine.lease import Lease
 from tocsin.engine.metrics import EngineMetrics

@@ -6,11 +6,11 @@ from functools import partial
 from itertools import repeat
 from typing import Protocol
 
-from tocsin.domain.access import ALL_NAMESPACES
+from tocsin.domain.access.audit import SYSTEM, AuditEntry, AuditSubject
+from tocsin.domain.access.grants import ALL_NAMESPACES
 from tocsin.domain.alerts.codec import silence_from_json
-from tocsin.domain.audit import SYSTEM, AuditEntry, AuditSubject
+from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import DAY, HOUR, Millis, format_instant
-from tocsin.domain.retention import Retention
 from tocsin.store.port import (
     AccessStore,
     AlertStore,

@@ -10,9 +10,9 @@ from typing import Protocol
 
 import structlog
 
+from tocsin.domain.claims.clock_rewind import plan_rewind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.rewind import plan_rewind
 from tocsin.engine.buffer import BufferedClaim
 from tocsin.engine.claiming import Claimer
 from tocsin.engine.clock import JumpDetector

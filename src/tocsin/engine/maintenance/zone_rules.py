@@ -11,11 +11,11 @@ from typing import Protocol
 
 import structlog
 
-from tocsin.domain.access import DEFAULT_NAMESPACE
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.zone_changes import TimerReplanner, activate_zone_rules
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import JobStatus
-from tocsin.domain.planning import Timer
-from tocsin.domain.replan import TimerReplanner, activate_zone_rules
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.schedule.kinds import ZONED_KIND_NAMES
 from tocsin.domain.schedule.zone_rules import ZoneRules, system_rules
 from tocsin.domain.schedule.zones import active_rules

@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 from tocsin.domain.control_characters import CONTROL_CHARACTERS
-from tocsin.domain.import_source import PIPE
+from tocsin.domain.resources.import_source import PIPE
 from tocsin.importers.errors import InvalidFile, Untranslatable
 from tocsin.importers.references import looks_like_credential
 from tocsin.importers.stable_names import make_key, strip_digest

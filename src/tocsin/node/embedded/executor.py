@@ -20,13 +20,13 @@ from tocsin.delivery.compose import RequestComposer, signed_headers
 from tocsin.delivery.deliver import classify_status, parse_retry_after
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.signing import CannotSign, SignerCache
-from tocsin.domain.access import DEFAULT_NAMESPACE
-from tocsin.domain.execution import ErrorKind, ResponseExcerpt
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt
+from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, Json, Overlap
-from tocsin.domain.parameters import with_defaults
-from tocsin.domain.run_context import NO_CONTEXT
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.jobs.model import Job, Json, Overlap
+from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.function import ORIGIN, FunctionTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.node.embedded.declared import Program

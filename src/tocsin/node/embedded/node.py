@@ -23,7 +23,7 @@ from tocsin.client import AsyncClient, Client, TocsinError
 from tocsin.client.found import find_server
 from tocsin.client.reporting import embedded_clients
 from tocsin.domain import errors
-from tocsin.domain.access import DEFAULT_NAMESPACE
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE
 from tocsin.node import databases
 from tocsin.node.embedded import host_process
 from tocsin.node.embedded.declared import Program, declared

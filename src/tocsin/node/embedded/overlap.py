@@ -10,9 +10,9 @@ from contextlib import suppress
 from typing import Protocol
 
 from tocsin.domain.errors import StoreError
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.store.port import ExecutionQuery, ExecutionStore, Node, NodeReader
 
 RUNS = "function_runs"

@@ -18,7 +18,7 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from tocsin.client import AsyncClient
 from tocsin.client.receive import own_keys
-from tocsin.domain.access import DEFAULT_NAMESPACE
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
 from tocsin.node.embedded.declared import Program

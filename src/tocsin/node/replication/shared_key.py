@@ -3,9 +3,9 @@
 import asyncio
 from contextlib import suppress
 
-from tocsin.domain.access import DEFAULT_NAMESPACE
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
-from tocsin.domain.secrets import SIGNING
+from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.clock import SystemClock
 from tocsin.node.master_key import make_cipher
 from tocsin.node.replication.directory import NodeDirectory

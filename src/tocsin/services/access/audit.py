@@ -3,7 +3,7 @@
 from collections.abc import AsyncIterator, Sequence
 from dataclasses import replace
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.store.port import AuditQuery, AuditStore
 
 _PAGE = 500

@@ -3,10 +3,10 @@
 import unicodedata
 from collections.abc import Callable
 
-from tocsin.domain.access import Action, Grant, Role
+from tocsin.domain.access.grants import Action, Grant, Role
+from tocsin.domain.access.keys import ApiKey, secret_hash
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis, parse_instant
-from tocsin.domain.key import ApiKey, secret_hash
 from tocsin.services.access.key_schemas import KEY_READ_ONLY, KeyIn
 from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.services.common.durations import read_duration

@@ -4,8 +4,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from tocsin.domain.access import ALL_NAMESPACES, UNLIMITED
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.grants import ALL_NAMESPACES, UNLIMITED
+from tocsin.domain.access.keys import ApiKey, KeyOrigin, KeyStatus, Rate, secret_hash
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -15,8 +16,7 @@ from tocsin.domain.errors import (
     NotFound,
 )
 from tocsin.domain.instant import DAY, Millis, format_optional
-from tocsin.domain.job import Json
-from tocsin.domain.key import ApiKey, KeyOrigin, KeyStatus, Rate, secret_hash
+from tocsin.domain.jobs.model import Json
 from tocsin.services.access.key_schemas import RotateIn
 from tocsin.services.access.key_validation import build_key, check_name
 from tocsin.services.access.random_secrets import new_key_secret

@@ -6,11 +6,11 @@ from typing import Annotated
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.access import ALL_NAMESPACES
-from tocsin.domain.audit import AuditSubject
+from tocsin.domain.access.audit import AuditSubject
+from tocsin.domain.access.grants import ALL_NAMESPACES
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input

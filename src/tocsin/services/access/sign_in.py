@@ -10,12 +10,12 @@ from dataclasses import dataclass
 
 import structlog
 
-from tocsin.domain.access import ALL_NAMESPACES, Action
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.grants import ALL_NAMESPACES, Action
+from tocsin.domain.access.keys import ApiKey, Session, secret_hash
+from tocsin.domain.access.users import User
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.key import ApiKey, Session, secret_hash
-from tocsin.domain.users import User
 from tocsin.services.access.random_secrets import new_token
 from tocsin.services.common.scope import CallerScope
 from tocsin.store.port import AccessStore

@@ -7,11 +7,11 @@ from typing import Annotated
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.access import ALL_NAMESPACES
-from tocsin.domain.audit import AuditSubject
+from tocsin.domain.access.audit import AuditSubject
+from tocsin.domain.access.grants import ALL_NAMESPACES
+from tocsin.domain.access.keys import ApiKey, KeyStatus, Session
+from tocsin.domain.access.users import Identity
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import ApiKey, KeyStatus, Session
-from tocsin.domain.users import Identity
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.store.port import AccessStore

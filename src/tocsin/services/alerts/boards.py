@@ -9,8 +9,8 @@ from tocsin.domain.alerts.board import DAYS, Board, DailyWindow
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, MINUTE
-from tocsin.domain.job import Json
-from tocsin.domain.references import Reference
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.resources.references import Reference
 from tocsin.services.alerts.schemas import BoardIn
 from tocsin.services.common.documents import (
     READ_ONLY,

@@ -7,9 +7,9 @@ import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
+from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
-from tocsin.domain.job import Json
-from tocsin.domain.placeholder import SECRET_REFERENCE
+from tocsin.domain.jobs.model import Json
 from tocsin.services.secrets.vault import Vault
 
 _ONLY_REFERENCE = re.compile(

@@ -7,14 +7,14 @@ from typing import Any, Protocol, TypeAlias
 import orjson
 from typing_extensions import override
 
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.formats import CHANNEL_SECRETS
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.references import Reference
-from tocsin.domain.resources import SECRET
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.resources.kinds import SECRET
+from tocsin.domain.resources.references import Reference
 from tocsin.services.alerts.channel_secrets import ChannelSecrets, without_references
 from tocsin.services.alerts.report_channels import ON_CALL_KINDS
 from tocsin.services.alerts.schemas import ChannelIn

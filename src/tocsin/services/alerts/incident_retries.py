@@ -7,8 +7,8 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.policy import FOREVER
-from tocsin.domain.execution import Execution, State
-from tocsin.domain.periods import is_missed_run
+from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.retry_selection import is_missed_run
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration

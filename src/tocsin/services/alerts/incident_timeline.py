@@ -4,6 +4,7 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.state import IncidentState
@@ -15,9 +16,8 @@ from tocsin.domain.alerts.timeline import (
     build_timeline,
     delivery_event,
 )
-from tocsin.domain.audit import AuditEntry
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.scope import ScopedService

@@ -5,14 +5,14 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Protocol
 
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
 from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.state import IncidentState
-from tocsin.domain.audit import AuditEntry, AuditSubject
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.store.port import (

@@ -17,7 +17,7 @@ from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.policy import Rule, Silence, SubjectSelector
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
-from tocsin.domain.references import Reference, calendar_references
+from tocsin.domain.resources.references import Reference, calendar_references
 from tocsin.domain.schedule import Schedule, parse_schedule, schedule_from_json
 from tocsin.services.alerts.schemas import (
     RuleIn,

@@ -4,11 +4,11 @@ from dataclasses import dataclass
 from graphlib import TopologicalSorter
 from typing import Protocol
 
-from tocsin.domain.backfill.downstream import MAX_DOWNSTREAM, Span, is_within, list_spans
-from tocsin.domain.backfill.selection import Selection, list_scheduled_times
+from tocsin.domain.backfills.downstream import MAX_DOWNSTREAM, Span, is_within, list_spans
+from tocsin.domain.backfills.selection import Selection, list_scheduled_times
 from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.services.common.scope import CallerScope
 from tocsin.store.port import ChildReader, JobStore
 

@@ -7,17 +7,17 @@ from typing import Protocol
 from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.audit import AuditSubject
-from tocsin.domain.backfill.model import Backfill, end_if_done, pack_periods
-from tocsin.domain.backfill.pacing import STALL_AFTER
-from tocsin.domain.backfill.selection import Selection, list_scheduled_times, select_periods
+from tocsin.domain.access.audit import AuditSubject
+from tocsin.domain.backfills.model import Backfill, end_if_done, pack_periods
+from tocsin.domain.backfills.pacing import STALL_AFTER
+from tocsin.domain.backfills.selection import Selection, list_scheduled_times, select_periods
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.formats import BACKFILL
 from tocsin.domain.instant import Millis, format_instant
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.lifecycle import reject_retired
-from tocsin.domain.parameters import with_defaults
-from tocsin.domain.redaction import mask_sensitive
+from tocsin.domain.jobs.lifecycle import reject_retired
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.backfills.downstream import JobPeriods, select_downstream
 from tocsin.services.backfills.schemas import BackfillIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey

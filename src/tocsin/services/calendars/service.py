@@ -19,10 +19,10 @@ from tocsin.domain.calendars.model import (
 )
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.references import Reference
 from tocsin.domain.rehearsal import Rehearsal
 from tocsin.domain.rehearsal.calendars import rehearse_calendar
-from tocsin.domain.resources import JOB
+from tocsin.domain.resources.kinds import JOB
+from tocsin.domain.resources.references import Reference
 from tocsin.services.calendars.definitions import read_calendar
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService

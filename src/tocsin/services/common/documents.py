@@ -8,11 +8,11 @@ from typing import Annotated, Any, Final, Protocol
 from pydantic import Field
 from typing_extensions import TypedDict, TypeVar
 
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
-from tocsin.domain.job import Json
-from tocsin.domain.redaction import mask_sensitive
-from tocsin.domain.references import Reference
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.resources.references import Reference
+from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrades import require_format
 from tocsin.services.common.validation import require_name, require_object

@@ -12,11 +12,11 @@ from typing import Any
 
 import orjson
 
-from tocsin.domain.audit import JsonText
-from tocsin.domain.codec import spec_to_json
-from tocsin.domain.job import JobSpec, Json
-from tocsin.domain.masking import may_contain_credentials
-from tocsin.domain.redaction import mask_sensitive
+from tocsin.domain.access.audit import JsonText
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.model import JobSpec, Json
+from tocsin.domain.secrets.redaction import mask_sensitive
+from tocsin.domain.secrets.text_masking import may_contain_credentials
 from tocsin.domain.targets.registry import target_class
 
 MAX_AUDIT_BYTES = 16_384

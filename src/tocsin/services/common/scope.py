@@ -5,12 +5,12 @@ from typing import Generic, Self, TypeVar
 
 from msgspec.structs import replace
 
-from tocsin.domain.access import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant, Role
-from tocsin.domain.audit import SYSTEM, Actor, AuditEntry, AuditSubject
+from tocsin.domain.access.audit import SYSTEM, Actor, AuditEntry, AuditSubject
+from tocsin.domain.access.grants import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant, Role
+from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, Json
-from tocsin.domain.key import ApiKey
+from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.targets.base import Target
 from tocsin.domain.value import Value
 from tocsin.store.port import AuditStore

@@ -3,7 +3,7 @@
 import asyncio
 from collections.abc import Mapping
 
-from tocsin.domain.credentials import Credential, CredentialUse, IdentityGrants
+from tocsin.domain.credentials.model import Credential, CredentialUse, IdentityGrants
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.store.port import DocumentStore

@@ -9,7 +9,7 @@ from cryptography.hazmat.primitives.asymmetric.rsa import RSAPrivateKey
 from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
-from tocsin.domain.credentials import Credential
+from tocsin.domain.credentials.model import Credential
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 

@@ -5,7 +5,7 @@ from typing import Annotated, Literal, Required
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.credentials import CredentialType
+from tocsin.domain.credentials.model import CredentialType
 from tocsin.services.common.validation import STRICT
 
 _Line = Annotated[str, Field(min_length=1, max_length=2_048, pattern=r"^[^\x00-\x1f\x7f]*$")]

@@ -6,16 +6,16 @@ from typing import Any
 
 from typing_extensions import override
 
-from tocsin.domain import resources
-from tocsin.domain.access import Action
-from tocsin.domain.credentials import Credential, CredentialUse
+from tocsin.domain.access.grants import Action
+from tocsin.domain.calls.placeholders import SECRET
+from tocsin.domain.credentials.model import Credential, CredentialUse
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput
 from tocsin.domain.extras import MissingExtra
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.placeholder import SECRET
-from tocsin.domain.redaction import MASK, masked_url
-from tocsin.domain.references import Reference
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.resources import kinds
+from tocsin.domain.resources.references import Reference
+from tocsin.domain.secrets.redaction import MASK, masked_url
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.credentials.catalog import CredentialCatalog
 from tocsin.services.credentials.validation import READ_ONLY, read_credential
@@ -103,7 +103,7 @@ class CredentialService(DocumentService[ConfigurationStore]):
     @override
     def references(self, document: Document) -> Iterable[Reference]:
         refs = Credential.from_json(document.data).secret_refs()
-        return [Reference(field, resources.SECRET, name) for field, name in refs]
+        return [Reference(field, kinds.SECRET, name) for field, name in refs]
 
     @override
     def may_break_users(self, before: Document, after: Document) -> bool:

@@ -5,9 +5,9 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 from urllib.parse import urlsplit
 
-from tocsin.domain.credentials import SECRET_FIELDS, TEMPLATE_FIELDS
+from tocsin.domain.calls.placeholders import Template
+from tocsin.domain.credentials.model import SECRET_FIELDS, TEMPLATE_FIELDS
 from tocsin.domain.errors import FieldProblem, InvalidInput
-from tocsin.domain.placeholder import Template
 from tocsin.services.common.validation import validate_input
 from tocsin.services.credentials.schemas import CredentialIn
 from tocsin.services.jobs.targets.base import HostCheck

@@ -4,13 +4,13 @@ import hmac
 from collections.abc import Callable
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain import deferred
-from tocsin.domain.deferred import DeferredRun, WorkerResult
+from tocsin.domain.deferred import attempts as deferred
+from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult
+from tocsin.domain.deferred.report_token import ReportToken
 from tocsin.domain.errors import NotFound, StoreUnavailable
+from tocsin.domain.executions.output_keywords import apply_keywords, search_output
 from tocsin.domain.instant import Millis
-from tocsin.domain.output_keywords import apply_keywords, search_output
-from tocsin.domain.report_token import ReportToken
-from tocsin.domain.secrets import SecretUnavailable
+from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import Vault

@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 
 from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.execution import Execution, State, TriggerKind, execution_id
+from tocsin.domain.executions.model import Execution, State, TriggerKind, execution_id
+from tocsin.domain.executions.run_context import NO_CONTEXT, RunContext, update_context
 from tocsin.domain.instant import Millis, format_instant
-from tocsin.domain.job import Job, Json
-from tocsin.domain.parameters import with_defaults
-from tocsin.domain.redaction import mask_sensitive
-from tocsin.domain.run_context import NO_CONTEXT, RunContext, update_context
+from tocsin.domain.jobs.model import Job, Json
+from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.jobs.parameters import read_values
 
 

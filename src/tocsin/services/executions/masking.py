@@ -9,9 +9,9 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from tocsin.domain.deferred import DeferredRun, WorkerResult, update_attempt
-from tocsin.domain.output import NewOutput, OutputShare
-from tocsin.domain.secret_mask import Mask
+from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
+from tocsin.domain.executions.output import NewOutput, OutputShare
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.services.secrets.encryption import KEY_BYTES, Cipher, DecryptionError
 
 

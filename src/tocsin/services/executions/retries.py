@@ -8,10 +8,10 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
-from tocsin.domain.execution import ErrorKind, Execution, State
+from tocsin.domain.executions.model import ErrorKind, Execution, State
+from tocsin.domain.executions.retry_selection import is_range_lost
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.periods import is_range_lost
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.instants import read_instant

@@ -6,12 +6,12 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from operator import attrgetter
 
+from tocsin.domain.claims.planning import LiveCounts, queue_on_overlap
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.retry_selection import Period, is_range_lost
 from tocsin.domain.instant import MINUTE, SECOND, Millis
-from tocsin.domain.job import DeliveryMode, Job, Overlap
-from tocsin.domain.periods import Period, is_range_lost
-from tocsin.domain.planning import LiveCounts, queue_on_overlap
+from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming

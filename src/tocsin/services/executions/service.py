@@ -5,26 +5,26 @@ from dataclasses import dataclass, replace
 from typing import Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.audit import AuditEntry, AuditSubject
-from tocsin.domain.deferred import DeferredAttempt
-from tocsin.domain.errors import Conflict, InvalidInput, NotFound
-from tocsin.domain.execution import (
-    Execution,
-    Reason,
-    State,
-    TriggerKind,
-)
-from tocsin.domain.formats import PAST_TRIGGER
-from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.job import Job, JobStatus, Json
-from tocsin.domain.output import OutputChunk
-from tocsin.domain.periods import Period, find_periods
-from tocsin.domain.planning import (
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.claims.planning import (
     LiveCounts,
     OverlapDecision,
     apply_overlap_policy,
     queue_on_overlap,
 )
+from tocsin.domain.deferred.attempts import DeferredAttempt
+from tocsin.domain.errors import Conflict, InvalidInput, NotFound
+from tocsin.domain.executions.model import (
+    Execution,
+    Reason,
+    State,
+    TriggerKind,
+)
+from tocsin.domain.executions.output import OutputChunk
+from tocsin.domain.executions.retry_selection import Period, find_periods
+from tocsin.domain.formats import PAST_TRIGGER
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey

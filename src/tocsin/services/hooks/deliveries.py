@@ -7,7 +7,7 @@ from typing import Any
 from urllib.parse import parse_qsl
 
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.parameters import Parameter
+from tocsin.domain.jobs.parameters import Parameter
 
 ID_HEADERS = (
     "webhook-id",  # Standard Webhooks, and Tocsin's own calls

@@ -4,15 +4,15 @@ from collections.abc import Callable
 from typing import Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.access import Action
-from tocsin.domain.audit import Actor, AuditEntry, AuditSubject
+from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
+from tocsin.domain.access.grants import Action
+from tocsin.domain.claims.planning import LiveCounts, OverlapDecision, apply_overlap_policy
 from tocsin.domain.errors import Forbidden, NotFound
-from tocsin.domain.execution import Reason, State, TriggerKind
+from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.formats import HOOK
-from tocsin.domain.hooks import DELIVERY, Hook, hash_text, new_token
+from tocsin.domain.hooks.model import DELIVERY, Hook, hash_text, new_token
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus, Json
-from tocsin.domain.planning import LiveCounts, OverlapDecision, apply_overlap_policy
+from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.executions.manual import describe_trigger, manual_execution

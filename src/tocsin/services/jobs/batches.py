@@ -14,14 +14,14 @@ import orjson
 from msgspec.structs import replace
 from pydantic import TypeAdapter
 
-from tocsin.domain import lifecycle
-from tocsin.domain.codec import spec_to_json
+from tocsin.domain.calls.placeholders import PARAM, find_templates
+from tocsin.domain.claims.planning import Timer
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
-from tocsin.domain.job import JobSpec
-from tocsin.domain.lifecycle import AT_GRACE
-from tocsin.domain.placeholder import PARAM, find_templates
-from tocsin.domain.planning import Timer
+from tocsin.domain.jobs import lifecycle
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.lifecycle import AT_GRACE
+from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.schedule import At, Schedule
 from tocsin.domain.schedule.parsing import parse_schedule_cached
 from tocsin.domain.targets.base import Target, lane_for_key

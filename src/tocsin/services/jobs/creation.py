@@ -8,18 +8,18 @@ from typing import Protocol, TypeAlias
 from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, JobsChanged
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.calendars.binding import bind_calendar
-from tocsin.domain.codec import spec_to_json
 from tocsin.domain.dependencies.graph import cycle_error
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
 from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.lifecycle import JobDefinition, plan_create
-from tocsin.domain.runner_jobs import mark_managed
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.runners.managed_jobs import mark_managed
 from tocsin.domain.schedule.open_days import OpenDays
-from tocsin.domain.secrets import SIGNING
+from tocsin.domain.secrets.references import SIGNING
 from tocsin.domain.value import Value
 from tocsin.group_commit import GroupCommit
 from tocsin.services.alerts.report_channels import require_output_channels

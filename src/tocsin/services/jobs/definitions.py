@@ -9,23 +9,23 @@ import orjson
 from msgspec import convert
 from msgspec.structs import replace
 
-from tocsin.domain.codec import INHERITED_SCHEDULE
+from tocsin.domain.calls.status_codes import StatusCodeSet
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.executions.retention import LONGEST_RETENTION, SHORTEST_RETENTION
+from tocsin.domain.executions.retry_policy import NETWORK_KINDS, RetryPolicy
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.job import (
+from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
+from tocsin.domain.jobs.lifecycle import AT_GRACE, JobDefinition
+from tocsin.domain.jobs.model import (
     JobSpec,
     Json,
     Misfire,
     MisfirePolicy,
 )
-from tocsin.domain.lifecycle import AT_GRACE, JobDefinition
-from tocsin.domain.retention import LONGEST_RETENTION, SHORTEST_RETENTION
-from tocsin.domain.retry import NETWORK_KINDS, RetryPolicy
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import KIND_NAMES
 from tocsin.domain.schedule.parsing import drop_replaced_kind, parse_schedule_cached
-from tocsin.domain.status_codes import StatusCodeSet
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.services.common.durations import read_duration, read_optional_duration

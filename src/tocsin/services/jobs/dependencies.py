@@ -19,7 +19,7 @@ from tocsin.domain.dependencies.graph import (
 from tocsin.domain.dependencies.model import MAX_WAIT, ON_MISS, ON_SUCCESS, Parent
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import Job, JobSpec
+from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.monitors.model import Monitor
 from tocsin.services.common.durations import read_duration
 from tocsin.services.common.ids import looks_like_uuid

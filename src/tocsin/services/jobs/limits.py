@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from pydantic import Field, with_config
 from typing_extensions import TypedDict, override
 
-from tocsin.domain.access import ALL_NAMESPACES, is_namespace
+from tocsin.domain.access.grants import ALL_NAMESPACES, is_namespace
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis

@@ -1,7 +1,7 @@
 """Who may change a job that a runner maintains from its file."""
 
 from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import require_object

@@ -8,9 +8,9 @@ from typing import Annotated, Any, Final, TypeAlias
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
+from tocsin.domain.calls.placeholders import PARAM, PARAM_NAME
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.parameters import Parameter, with_defaults
-from tocsin.domain.placeholder import PARAM, PARAM_NAME
+from tocsin.domain.jobs.parameters import Parameter, with_defaults
 from tocsin.domain.targets.base import Target
 from tocsin.services.common.validation import STRICT, add_problem
 from tocsin.services.jobs.patterns import matches, pattern_problem

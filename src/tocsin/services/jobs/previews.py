@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
-from tocsin.domain.lifecycle import AT_GRACE
+from tocsin.domain.jobs.lifecycle import AT_GRACE
 from tocsin.domain.schedule import LocalFire, Schedule, parse_schedule
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.schemas import PreviewIn

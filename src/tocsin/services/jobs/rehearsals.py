@@ -9,7 +9,7 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.rehearsal import BURST_THRESHOLD, ProposedChange, Rehearsal, rehearse
 from tocsin.domain.rehearsal.local_time import years_after
 from tocsin.services.common.instants import read_instant

@@ -7,17 +7,18 @@ from typing import Any, Protocol, Self, TypeAlias
 from msgspec import structs
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
-from tocsin.domain import lifecycle, runner_jobs
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.alerts.grouping import pausing_rule
-from tocsin.domain.audit import AuditEntry, AuditSubject
-from tocsin.domain.codec import spec_to_json
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput, NotFound
-from tocsin.domain.execution import Execution, Reason
+from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.formats import SKIP, TIMED_PAUSE
 from tocsin.domain.instant import MINUTE, Millis, format_optional
-from tocsin.domain.job import Job, JobSpec, JobStatus, Json, same_spec
-from tocsin.domain.lifecycle import JobChange, JobDefinition
-from tocsin.domain.runner_warnings import describe_retirement, runner_warning, wanted_command
+from tocsin.domain.jobs import lifecycle
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json, same_spec
+from tocsin.domain.runners import managed_jobs
+from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
@@ -508,7 +509,7 @@ class JobService(AuditedService[_Store]):
         self._scope.require_target(view.job.spec.target)
         self._scope.require_target(definition.spec.target)
         last = await self._store.last_planned_fire(view.job.id, until=now + MAX_PLAN_AHEAD)
-        return runner_jobs.plan_edit(view, definition, now=now, last_planned=last, wake=wake)
+        return managed_jobs.plan_edit(view, definition, now=now, last_planned=last, wake=wake)
 
     async def _validate_edit(self, job: Job, data: object, now: Millis) -> JobDefinition:
         await require_maintainer(self._store, self._scope, job)

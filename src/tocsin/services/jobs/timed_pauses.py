@@ -2,7 +2,7 @@
 
 from contextlib import suppress
 
-from tocsin.domain.audit import SYSTEM
+from tocsin.domain.access.audit import SYSTEM
 from tocsin.domain.errors import Conflict, NotFound, StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import CallerScope

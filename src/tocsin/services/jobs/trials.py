@@ -6,13 +6,13 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from tocsin.domain.audit import AuditSubject
+from tocsin.domain.access.audit import AuditSubject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import Attempt, Execution, State, TriggerKind, execution_id
+from tocsin.domain.executions.model import Attempt, Execution, State, TriggerKind, execution_id
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.parameters import lacks_values
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.parameters import lacks_values
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.slots import SlotLimiter

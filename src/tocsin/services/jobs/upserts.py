@@ -11,7 +11,7 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
-from tocsin.domain.job import Job, JobStatus, same_json
+from tocsin.domain.jobs.model import Job, JobStatus, same_json
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.common.versions import VersionCondition

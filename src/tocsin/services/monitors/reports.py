@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.duration import MAX_DURATION
 from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.excerpts import summary_line
+from tocsin.domain.executions.excerpts import summary_line
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.diagnosis import MAX_ERROR

@@ -6,13 +6,13 @@ from functools import partial
 from typing import Any, Protocol, TypeAlias
 from uuid import uuid4
 
-from tocsin.domain.access import Action
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.grants import Action
+from tocsin.domain.access.keys import KeyStatus
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreCorrupt
 from tocsin.domain.formats import Feature, added_features
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import KeyStatus
 from tocsin.domain.monitors.change import apply_edit, cancel_runs, initial_state, pause, resume
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health, Monitor, MonitorOrigin

@@ -8,13 +8,13 @@ from typing import Any, Protocol
 from typing_extensions import override
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, WorkDue
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.formats import Feature
 from tocsin.domain.instant import DAY, SECOND, Millis, format_optional
-from tocsin.domain.job import Json
-from tocsin.domain.pools import DEFAULT_MAX_WAIT
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.pools.model import DEFAULT_MAX_WAIT
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.upgrades import UpgradeGuard

@@ -6,8 +6,8 @@ from typing import Annotated, Final, Literal, Protocol, Required
 from pydantic import Field, with_config
 from typing_extensions import override
 
-from tocsin.domain.job import Json
-from tocsin.domain.references import Reference
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.resources.references import Reference
 from tocsin.services.alerts.report_channels import require_report_channel
 from tocsin.services.common.documents import (
     READ_ONLY,

@@ -8,8 +8,8 @@ from typing_extensions import override
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import format_instant
-from tocsin.domain.references import Reference
-from tocsin.domain.resources import plural
+from tocsin.domain.resources.kinds import plural
+from tocsin.domain.resources.references import Reference
 from tocsin.domain.schedule.open_days import decode_open_days
 from tocsin.services.calendars.service import CalendarService
 from tocsin.services.common.documents import DocumentService

@@ -10,15 +10,15 @@ from typing import NoReturn, Protocol
 
 from typing_extensions import override
 
-from tocsin.domain.codec import spec_text
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.codec import spec_text
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.references import job_references
-from tocsin.domain.resources import JOB, MONITOR, DocumentKind
-from tocsin.domain.secret_sources import SecretSource
+from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
+from tocsin.domain.resources.references import job_references
+from tocsin.domain.secrets.external_sources import SecretSource
 from tocsin.services.common.documents import ConfigurationStore
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.vault import DecryptedSecret, Vault

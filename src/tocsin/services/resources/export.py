@@ -7,8 +7,8 @@ from typing import Any
 
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.resources import JOB, SECRET, plural
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.resources.kinds import JOB, SECRET, plural
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ResourceServices
 from tocsin.services.resources.handlers import make_handlers

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, TypeAlias
 
-from tocsin.domain.resources import JOB, KINDS, MONITOR, SECRET, DocumentKind
+from tocsin.domain.resources.kinds import JOB, KINDS, MONITOR, SECRET, DocumentKind
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ResourceServices
 from tocsin.services.resources.configuration import (

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from typing import Any
 
 from tocsin.domain.errors import Conflict
-from tocsin.domain.import_source import PIPE, read_source
-from tocsin.domain.resources import JOB, MONITOR, DocumentKind
+from tocsin.domain.resources.import_source import PIPE, read_source
+from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Resource, Step, StepAction
 

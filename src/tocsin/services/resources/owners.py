@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Literal
 from pydantic import Field, with_config
 from typing_extensions import TypedDict, override
 
-from tocsin.domain.resources import SECTIONS
+from tocsin.domain.resources.kinds import SECTIONS
 from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.store.port.documents import Document, DocumentKind

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Self, TypeAlias, cast
 
 from tocsin.domain.errors import Conflict
-from tocsin.domain.resources import plural
+from tocsin.domain.resources.kinds import plural
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ResourceServices
 from tocsin.services.resources.handlers import Handlers

@@ -4,9 +4,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from tocsin.domain.access import Action
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, TocsinError
-from tocsin.domain.resources import KINDS, DocumentKind, plural
+from tocsin.domain.resources.kinds import KINDS, DocumentKind, plural
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ResourceServices, Services
 from tocsin.services.resources.breakage import find_breaking_steps

@@ -5,7 +5,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Required
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.resources import JOB, KINDS, MONITOR, plural
+from tocsin.domain.resources.kinds import JOB, KINDS, MONITOR, plural
 from tocsin.services.common.documents import MAX_DOCUMENTS
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.schemas import NAME_PATTERN

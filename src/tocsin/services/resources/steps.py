@@ -16,8 +16,8 @@ from tocsin.domain.errors import (
     NotFound,
     TocsinError,
 )
-from tocsin.domain.references import Reference
-from tocsin.domain.resources import KINDS
+from tocsin.domain.resources.kinds import KINDS
+from tocsin.domain.resources.references import Reference
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.versions import VersionCondition
 from tocsin.services.container import ResourceServices

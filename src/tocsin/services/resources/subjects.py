@@ -9,21 +9,21 @@ from uuid import UUID, uuid4
 
 from typing_extensions import override
 
-from tocsin.domain.codec import INHERITED_SCHEDULE, spec_to_json
 from tocsin.domain.errors import TocsinError
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.codec import INHERITED_SCHEDULE, spec_to_json
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health
-from tocsin.domain.redaction import MASK
-from tocsin.domain.references import (
+from tocsin.domain.resources.kinds import MONITOR, SECRET, DocumentKind
+from tocsin.domain.resources.references import (
     CAN_RUN,
     NEEDED_TO_RUN,
     Reference,
     calendar_references,
     job_references,
 )
-from tocsin.domain.resources import MONITOR, SECRET, DocumentKind
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.secrets.redaction import MASK
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parent_job_names, parents_first

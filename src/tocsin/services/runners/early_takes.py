@@ -6,10 +6,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 
 from tocsin.cluster.bus import Bus, ChangeEvent, CommandsWaiting, ExecutionsChanged
-from tocsin.domain.deferred import DeferredAttempt, DeferredRun
+from tocsin.domain.deferred.attempts import DeferredAttempt, DeferredRun
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import Millis
-from tocsin.domain.runners import Runner
+from tocsin.domain.runners.model import Runner
 from tocsin.group_commit import GroupCommit
 from tocsin.store.port import DeferredStore
 from tocsin.store.port.deferred import HandOverResult, RunRequest

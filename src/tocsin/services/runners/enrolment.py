@@ -7,12 +7,12 @@ from typing import Annotated, Any, Protocol
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.audit import Actor, AuditSubject
+from tocsin.domain.access.audit import Actor, AuditSubject
+from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.errors import CapacityExceeded, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, HOUR, MINUTE, Millis, format_instant
-from tocsin.domain.key import secret_hash
-from tocsin.domain.runner_warnings import wanted_command
-from tocsin.domain.runners import LABEL, LABEL_RULE, Runner
+from tocsin.domain.runners.model import LABEL, LABEL_RULE, Runner
+from tocsin.domain.runners.warnings import wanted_command
 from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration

@@ -11,14 +11,14 @@ from typing import Protocol
 import structlog
 
 from tocsin.cluster.bus import Bus, ChangeEvent, CommandsWaiting
-from tocsin.domain import command_runs
-from tocsin.domain.command_runs import ALL_RUNNERS, command_target, progress_by_runner
-from tocsin.domain.deferred import DeferredRun, Phase
+from tocsin.domain.deferred.attempts import DeferredRun, Phase
 from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import Overlap
-from tocsin.domain.run_admission import is_worth_offering, overlap_per_runner
-from tocsin.domain.runners import Runner, RunnerHost
+from tocsin.domain.jobs.model import Overlap
+from tocsin.domain.runners import command_runs
+from tocsin.domain.runners.command_runs import ALL_RUNNERS, command_target, progress_by_runner
+from tocsin.domain.runners.model import Runner, RunnerHost
+from tocsin.domain.runners.run_admission import is_worth_offering, overlap_per_runner
 from tocsin.domain.targets.base import lane_for_key
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.executions.deferred import DeferredService

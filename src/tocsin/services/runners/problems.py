@@ -9,7 +9,7 @@ from tocsin.domain.components.problem import JOB_RETIRED, Problem
 from tocsin.domain.components.retired_jobs import check_retirement
 from tocsin.domain.components.runners import check_runners
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import JobQuery, JobSort, JobStore, RunnerReader
 
 MAX_RETIRED = 500

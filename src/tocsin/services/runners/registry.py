@@ -8,8 +8,9 @@ from msgspec.structs import replace
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.domain.access import Action
-from tocsin.domain.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.grants import Action
+from tocsin.domain.access.keys import secret_hash
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -20,8 +21,7 @@ from tocsin.domain.errors import (
 )
 from tocsin.domain.formats import DRAIN
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import secret_hash
-from tocsin.domain.runners import LABEL, LABEL_RULE, MAX_LABELS, Instances, Runner
+from tocsin.domain.runners.model import LABEL, LABEL_RULE, MAX_LABELS, Instances, Runner
 from tocsin.services.access.random_secrets import new_runner_key
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.upgrades import UpgradeGuard, require_format

@@ -7,9 +7,16 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from tocsin.cluster.bus import Bus
-from tocsin.domain import command_runs
-from tocsin.domain.absent_runners import drop_runner, drop_waiting_runner
-from tocsin.domain.command_runs import (
+from tocsin.domain.access.keys import secret_hash
+from tocsin.domain.calls.placeholders import SECRET
+from tocsin.domain.deferred.attempts import DeferredAttempt, DeferredRun, Phase, WorkerResult
+from tocsin.domain.errors import Conflict, StoreUnavailable
+from tocsin.domain.executions.model import ErrorKind, Execution, State
+from tocsin.domain.executions.output_keywords import search_output
+from tocsin.domain.instant import Millis
+from tocsin.domain.runners import command_runs
+from tocsin.domain.runners.absence import drop_runner, drop_waiting_runner
+from tocsin.domain.runners.command_runs import (
     ALL_RUNNERS,
     CommandResult,
     RunnerProgress,
@@ -17,16 +24,9 @@ from tocsin.domain.command_runs import (
     progress_by_runner,
     runner_progress,
 )
-from tocsin.domain.deferred import DeferredAttempt, DeferredRun, Phase, WorkerResult
-from tocsin.domain.errors import Conflict, StoreUnavailable
-from tocsin.domain.execution import ErrorKind, Execution, State
-from tocsin.domain.instant import Millis
-from tocsin.domain.key import secret_hash
-from tocsin.domain.output_keywords import search_output
-from tocsin.domain.placeholder import SECRET
-from tocsin.domain.run_admission import replace_on_runner
-from tocsin.domain.runners import Runner
-from tocsin.domain.secrets import SecretNotReadYet, SecretUnavailable
+from tocsin.domain.runners.model import Runner
+from tocsin.domain.runners.run_admission import replace_on_runner
+from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.group_commit import GroupCommit
 from tocsin.services.common.scope import CallerScope

@@ -8,8 +8,8 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from tocsin.domain.access import UNLIMITED
-from tocsin.domain.audit import Actor, AuditEntry
+from tocsin.domain.access.audit import Actor, AuditEntry
+from tocsin.domain.access.grants import UNLIMITED
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -19,8 +19,8 @@ from tocsin.domain.errors import (
     NotFound,
 )
 from tocsin.domain.formats import FILE_PAUSE, RETIREMENT
-from tocsin.domain.job import JobStatus
-from tocsin.domain.runners import Runner
+from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.runners.model import Runner
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.upgrades import UpgradeGuard
 from tocsin.services.jobs.dependencies import parents_first

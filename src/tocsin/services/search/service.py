@@ -3,12 +3,12 @@
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
-from tocsin.domain.access import ALL_NAMESPACES, Action
+from tocsin.domain.access.grants import ALL_NAMESPACES, Action
 from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.job import JobStatus
-from tocsin.domain.resources import CONFIGURATION_KINDS, SECRET
-from tocsin.domain.search import SearchHit, SearchTerm, drop_kind_terms, parse_terms, rank
-from tocsin.domain.secrets import SIGNING
+from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, SECRET
+from tocsin.domain.search.terms import SearchHit, SearchTerm, drop_kind_terms, parse_terms, rank
+from tocsin.domain.secrets.references import SIGNING
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import (

@@ -8,8 +8,13 @@ from typing import NamedTuple, TypeAlias
 
 import structlog
 
-from tocsin.domain.secret_sources import SecretSource, SourceRule, allowed_paths, is_under_roots
-from tocsin.domain.secrets import SecretNotReadYet, SecretUnavailable
+from tocsin.domain.secrets.external_sources import (
+    SecretSource,
+    SourceRule,
+    allowed_paths,
+    is_under_roots,
+)
+from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
 from tocsin.services.secrets.readers import SecretReader, SourceError, SourceOutage
 from tocsin.services.secrets.schemas import MAX_VALUE, MIN_VALUE
 

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Protocol
 
-from tocsin.domain.secret_sources import is_under_roots
+from tocsin.domain.secrets.external_sources import is_under_roots
 from tocsin.services.secrets.schemas import MAX_VALUE
 
 

@@ -9,14 +9,14 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry, AuditSubject
-from tocsin.domain.credentials import Credential
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.calls.placeholders import is_secret_name
+from tocsin.domain.credentials.model import Credential
 from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.placeholder import is_secret_name
-from tocsin.domain.resources import SECRET
-from tocsin.domain.secret_sources import SecretSource
-from tocsin.domain.secrets import SIGNING, SIGNING_PREFIX, SecretUnavailable
+from tocsin.domain.resources.kinds import SECRET
+from tocsin.domain.secrets.external_sources import SecretSource
+from tocsin.domain.secrets.references import SIGNING, SIGNING_PREFIX, SecretUnavailable
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
 from tocsin.services.alerts.channels import decrypted_settings
 from tocsin.services.common.durations import require_duration

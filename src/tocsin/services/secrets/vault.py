@@ -9,8 +9,8 @@ import structlog
 
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError
 from tocsin.domain.instant import Millis
-from tocsin.domain.secret_sources import SecretSource
-from tocsin.domain.secrets import SIGNING_FIELD, SIGNING_PREFIX, UsesSecrets
+from tocsin.domain.secrets.external_sources import SecretSource
+from tocsin.domain.secrets.references import SIGNING_FIELD, SIGNING_PREFIX, UsesSecrets
 from tocsin.services.common.validation import add_problem
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
 from tocsin.services.secrets.external import ExternalSecrets

@@ -6,7 +6,7 @@ from dataclasses import dataclass, fields
 from typing import Literal, TypeAlias
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.store.port import Node, NodeReader
 from tocsin.store.port.replication import Membership, ReplicationOverview
 

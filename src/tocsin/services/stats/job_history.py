@@ -8,9 +8,9 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from typing import Protocol
 
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.missed_runs import count_missed
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.missed_runs import count_missed
 from tocsin.domain.schedule.zones import to_local_datetime, zone_offsets
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.stats.service import Percentiles, percentiles

@@ -4,10 +4,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.domain.counters import floor_to_minute, lateness
-from tocsin.domain.execution import State
+from tocsin.domain.executions.missed_runs import count_missed
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.missed_runs import count_missed
+from tocsin.domain.stats.counters import floor_to_minute, lateness
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import (
     ExecutionQuery,

@@ -10,11 +10,11 @@ from heapq import heapify, heappop, heapreplace
 from operator import add
 from typing import Protocol
 
-from tocsin.domain.counters import ExecutionCounters
-from tocsin.domain.fire_counts import FireCounter
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.zones import zone_names
+from tocsin.domain.stats.counters import ExecutionCounters
+from tocsin.domain.stats.fire_counts import FireCounter
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.stats.timeline_rows import SLICE, TimeAxis, TimelineRows, read_timeline_rows
 from tocsin.store.port import (

@@ -6,9 +6,9 @@ from typing import Protocol
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.timeline_periods import (
+from tocsin.domain.stats.timeline_periods import (
     BandKind,
     TimelinePeriod,
     job_pause_periods,

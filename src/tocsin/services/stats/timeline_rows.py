@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol, TypeAlias
 
-from tocsin.domain.execution import State, fire_time_from_id
+from tocsin.domain.executions.model import State, fire_time_from_id
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.spans import Span, group_fires_into_spans, merge_spans
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.stats.timeline_spans import Span, group_fires_into_spans, merge_spans
 from tocsin.store.port import BucketCount, ExecutionStore, MaintenanceStore, ScheduledJobList
 
 INITIAL_STEP_LIMIT = 100

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 from contextlib import suppress
 from pathlib import Path
 
-from tocsin.domain.secret_forms import encoded_forms
+from tocsin.domain.secrets.encodings import encoded_forms
 
 MASK = b"***"
 

@@ -13,7 +13,7 @@ database's clock, if there is one (``time``).
 
 from typing import Protocol
 
-from tocsin.domain.lifecycle import JobView, NewJob
+from tocsin.domain.jobs.lifecycle import JobView, NewJob
 from tocsin.store.port.access import AccessStore, AuditQuery, AuditStore, KeyCount, KeyReader
 from tocsin.store.port.alerts import AlertStore, DeliveryStore, JobAlertStore
 from tocsin.store.port.backfills import BackfillStore

@@ -4,9 +4,9 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.keys import ApiKey, Session
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import ApiKey, Session
 from tocsin.store.port.page import Page
 
 

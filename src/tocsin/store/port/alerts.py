@@ -4,14 +4,14 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.alerts.incident import Severity, Subject
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.policy import AlertPolicy
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.state import IncidentState
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value
 from tocsin.store.port.page import Page

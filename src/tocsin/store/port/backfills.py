@@ -3,10 +3,10 @@
 from collections.abc import Sequence
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.backfill.model import Backfill
-from tocsin.domain.backfill.selection import PeriodHistory
-from tocsin.domain.execution import Execution
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.backfills.model import Backfill
+from tocsin.domain.backfills.selection import PeriodHistory
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.port.requests import IdempotentRequest
 

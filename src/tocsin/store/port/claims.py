@@ -4,10 +4,10 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
-from tocsin.domain.execution import Execution, Reason
+from tocsin.domain.claims.planning import ClaimWindow, FirePlan, LiveCounts, Timer
+from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.value import Value
 
 Planner: TypeAlias = Callable[[Job, Timer, LiveCounts, ClaimWindow], FirePlan]

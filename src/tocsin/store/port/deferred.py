@@ -7,12 +7,12 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple, Protocol, TypeAlias
 
-from tocsin.domain.deferred import DeferredAttempt, DeferredRun, Phase
-from tocsin.domain.execution import Attempt, Execution
+from tocsin.domain.deferred.attempts import DeferredAttempt, DeferredRun, Phase
+from tocsin.domain.executions.model import Attempt, Execution
+from tocsin.domain.executions.output import OutputChunk
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.output import OutputChunk
-from tocsin.domain.runners import Runner
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.description import AttemptDescription
 
 RunTransition: TypeAlias = Callable[[DeferredRun], DeferredRun]

@@ -14,10 +14,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.lifecycle import JobChange
+from tocsin.domain.jobs.lifecycle import JobChange
+from tocsin.domain.jobs.model import Job
 
 
 @dataclass(kw_only=True, slots=True)

@@ -11,11 +11,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple, Protocol
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.references import Reference
-from tocsin.domain.resources import DocumentKind as DocumentKind  # noqa: PLC0414  # re-exported
+from tocsin.domain.jobs.model import Json
+from tocsin.domain.resources.kinds import DocumentKind as DocumentKind  # noqa: PLC0414  # re-exported
+from tocsin.domain.resources.references import Reference
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -4,11 +4,11 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.execution import ErrorKind, Execution, Reason, State
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.claims.planning import LiveCounts, OverlapDecision
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.planning import LiveCounts, OverlapDecision
+from tocsin.domain.jobs.model import Job
 from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.requests import IdempotentRequest
 

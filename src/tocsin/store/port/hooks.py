@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.hooks import Hook
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.hooks.model import Hook
 
 
 class HookStore(Protocol):

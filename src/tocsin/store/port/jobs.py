@@ -5,14 +5,14 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import Literal, Protocol, TypeAlias
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.claims.clock_rewind import RewindPlan
+from tocsin.domain.claims.planning import Timer
 from tocsin.domain.errors import CapacityExceeded, FieldProblem
-from tocsin.domain.execution import Execution, Reason, State
+from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import MAX_INSTANT, Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.lifecycle import JobChange, JobView, NewJob
-from tocsin.domain.planning import Timer
-from tocsin.domain.rewind import RewindPlan
+from tocsin.domain.jobs.lifecycle import JobChange, JobView, NewJob
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.value import Value
 from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.requests import IdempotentRequest

@@ -4,11 +4,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from tocsin.domain.counters import ExecutionCounters
+from tocsin.domain.claims.planning import Timer
+from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.planning import Timer
-from tocsin.domain.retention import Retention
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.value import Value
 
 

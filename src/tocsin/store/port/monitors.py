@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 from typing import Protocol, TypeAlias
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import CapacityExceeded, InvalidInput, StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health, Monitor

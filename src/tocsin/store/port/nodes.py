@@ -4,9 +4,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, Json
+from tocsin.domain.jobs.model import Job, Json
 
 Rescuer: TypeAlias = Callable[[Execution, Job | None], Execution]
 

@@ -7,10 +7,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.execution import Execution
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.pools import WaitReason
+from tocsin.domain.pools.model import WaitReason
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

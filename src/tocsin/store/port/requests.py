@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -3,11 +3,11 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.execution import Execution
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.lifecycle import JobChange
-from tocsin.domain.runners import Runner, RunnerHost
+from tocsin.domain.jobs.lifecycle import JobChange
+from tocsin.domain.runners.model import Runner, RunnerHost
 
 
 class RunnerReader(Protocol):

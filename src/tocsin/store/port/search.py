@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Protocol
 
 from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.search import SearchHit, SearchTerm
+from tocsin.domain.search.terms import SearchHit, SearchTerm
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

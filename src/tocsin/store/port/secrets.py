@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis
 
 EXTERNAL = "external."

@@ -13,7 +13,7 @@ from collections.abc import Sequence
 from sqlalchemy import Dialect, Table
 from sqlalchemy.dialects import postgresql
 
-from tocsin.domain.execution import State, TriggerKind
+from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.store.postgres.arrays import JSON_LINES
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.common.rows import (

@@ -9,9 +9,9 @@ import structlog
 from psycopg.errors import UniqueViolation
 from sqlalchemy import Connection
 
-from tocsin.domain.execution import Execution
+from tocsin.domain.claims.planning import LiveCounts, Timer
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.planning import LiveCounts, Timer
 from tocsin.store.postgres.arrays import array_literal, column_arrays
 from tocsin.store.postgres.copy_format import MIN_COPY_ROWS, encode_copy_rows
 from tocsin.store.postgres.queries import (

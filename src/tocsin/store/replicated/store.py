@@ -13,14 +13,14 @@ from typing import Any, TypeVar
 from sqlalchemy import Connection
 from typing_extensions import override
 
-from tocsin.domain import settle
-from tocsin.domain.codec import attempts_from_json, attempts_to_json
-from tocsin.domain.deferred import DeferredAttempt
+from tocsin.domain.claims.planning import Timer
+from tocsin.domain.deferred.attempts import DeferredAttempt
 from tocsin.domain.errors import NotFound, NotLeader, StoreUnavailable
-from tocsin.domain.execution import Attempt, Execution
+from tocsin.domain.executions import after_attempt
+from tocsin.domain.executions.model import Attempt, Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
-from tocsin.domain.planning import Timer
+from tocsin.domain.jobs.codec import attempts_from_json, attempts_to_json
+from tocsin.domain.jobs.model import Json
 from tocsin.store.port import CancelCheck, Claim, Node, RecordResult
 from tocsin.store.port.deferred import HandOverResult, RunRequest
 from tocsin.store.port.replication import Peers
@@ -253,7 +253,7 @@ class ReplicatedStore(SqlStore):
                 results = list(map(_decode_execution, rows))
                 # Callbacks cannot be sent over RPC; every engine passes this one.
                 done = await super().record(
-                    incarnation, results, now=now, cancel_check=settle.cancellation_reason
+                    incarnation, results, now=now, cancel_check=after_attempt.cancellation_reason
                 )
                 return [list(map(execution_row, done.stored)), list(done.rejected)]
             case "hand_over":

@@ -5,7 +5,7 @@ with; ``tests/unit/test_sqlite_plans.py`` asserts the plans. Lists are passed as
 so each statement has constant text and is prepared once.
 """
 
-from tocsin.domain.execution import State, TriggerKind
+from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,

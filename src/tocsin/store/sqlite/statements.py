@@ -13,9 +13,9 @@ import orjson
 import structlog
 from sqlalchemy import Connection
 
-from tocsin.domain.execution import Execution
+from tocsin.domain.claims.planning import LiveCounts, Timer
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.planning import LiveCounts, Timer
 from tocsin.store.sql.common.ids import duplicate_ids, min_id_at_time
 from tocsin.store.sql.common.rows import (
     EXECUTION_COLUMNS,

@@ -12,9 +12,9 @@ from opentelemetry.sdk.trace import ReadableSpan
 from opentelemetry.sdk.util.instrumentation import InstrumentationScope
 from opentelemetry.trace import SpanContext, SpanKind, Status, StatusCode, TraceFlags
 
-from tocsin.domain.execution import Attempt, Execution, State
+from tocsin.domain.calls.traces import span_id_of, trace_id_of
+from tocsin.domain.executions.model import Attempt, Execution, State
 from tocsin.domain.instant import format_instant
-from tocsin.domain.traces import span_id_of, trace_id_of
 
 _NS_PER_MS = 1_000_000
 _SAMPLED = TraceFlags(TraceFlags.SAMPLED)

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 
-from tocsin.domain.traces import trace_id_of
+from tocsin.domain.calls.traces import trace_id_of
 from tocsin.engine.outcomes import LogEvent
 
 _enabled = False

@@ -13,8 +13,8 @@ from opentelemetry.sdk.trace.sampling import ParentBased, TraceIdRatioBased
 from opentelemetry.sdk.util.instrumentation import InstrumentationScope
 from opentelemetry.trace import get_current_span
 
-from tocsin.domain.execution import Execution
-from tocsin.domain.traces import ratio_sampler
+from tocsin.domain.calls.traces import ratio_sampler
+from tocsin.domain.executions.model import Execution
 from tocsin.telemetry.tracing.config import EXPORTER_MODULES, TracingConfig
 from tocsin.telemetry.tracing.executions import execution_spans, span_context
 

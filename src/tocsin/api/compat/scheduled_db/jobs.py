@@ -8,7 +8,7 @@ import orjson
 
 from tocsin.api.compat.jobs import get_http_target, unescape_literal
 from tocsin.api.compat.request_fields import RequestFields
-from tocsin.domain.codec import json_text
+from tocsin.domain.calls.placeholders import NAMES, Template, escape_placeholders
 from tocsin.domain.instant import (
     MAX_INSTANT,
     MIN_INSTANT,
@@ -17,8 +17,8 @@ from tocsin.domain.instant import (
     format_optional,
     parse_instant,
 )
-from tocsin.domain.job import Job, Json
-from tocsin.domain.placeholder import NAMES, Template, escape_placeholders
+from tocsin.domain.jobs.codec import json_text
+from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.targets.http import BodyKind
 from tocsin.services.common.ids import is_name, looks_like_uuid
 from tocsin.services.jobs.targets.http_schema import MAX_BODY

@@ -1,6 +1,6 @@
 """Cluster status for ``scheduled-db``. Without replication every node counts as leader."""
 
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.services.stats.cluster import ClusterStatus
 
 

@@ -22,10 +22,10 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.api.system.metrics import metrics_endpoint
-from tocsin.domain.access import Action
-from tocsin.domain.codec import json_text
+from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
-from tocsin.domain.job import JobStatus, Json
+from tocsin.domain.jobs.codec import json_text
+from tocsin.domain.jobs.model import JobStatus, Json
 from tocsin.store.port import JobView
 
 _MAX_EXECUTIONS = 100

@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from tocsin.api.compat.jobs import ExecutionStage, get_execution_stage
 from tocsin.api.compat.scheduled_db.jobs import epoch_seconds, get_client_job_id
-from tocsin.domain.execution import Attempt, ErrorKind, Execution
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import JobStatus, Json
+from tocsin.domain.jobs.model import JobStatus, Json
 from tocsin.store.port import JobView
 
 PENDING, IN_PROGRESS, COMPLETED = "pending", "in_progress", "completed"

@@ -5,11 +5,11 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
-from tocsin.domain.deferral import OnSilence
+from tocsin.domain.calls.placeholders import NAMES, Template
+from tocsin.domain.deferred.settings import OnSilence
+from tocsin.domain.executions.keywords import keywords_from_json
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
-from tocsin.domain.keywords import keywords_from_json
-from tocsin.domain.placeholder import NAMES, Template
-from tocsin.domain.runners import COMMAND_NAME, LABEL, LABEL_RULE, MAX_LABELS
+from tocsin.domain.runners.model import COMMAND_NAME, LABEL, LABEL_RULE, MAX_LABELS
 from tocsin.domain.targets.command import HEARTBEAT_TIMEOUT, START_TIMEOUT, CommandTarget
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.schemas import Duration

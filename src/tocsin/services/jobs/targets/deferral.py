@@ -1,6 +1,6 @@
 """Validation of ``target.deferred``."""
 
-from tocsin.domain.deferral import Deferral, OnSilence
+from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
 from tocsin.services.common.durations import read_optional_duration

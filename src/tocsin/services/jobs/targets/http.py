@@ -12,11 +12,11 @@ from typing import Any
 import idna
 import orjson
 
+from tocsin.domain.calls.placeholders import JsonTemplate, Template
 from tocsin.domain.errors import FieldProblem
+from tocsin.domain.executions.keywords import keywords_from_json
 from tocsin.domain.instant import DAY
-from tocsin.domain.job import Json
-from tocsin.domain.keywords import keywords_from_json
-from tocsin.domain.placeholder import JsonTemplate, Template
+from tocsin.domain.jobs.model import Json
 from tocsin.domain.targets.http import (
     BODY_FIELDS,
     BasicAuth,

@@ -5,7 +5,7 @@ from typing import Annotated
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.domain.placeholder import Template
+from tocsin.domain.calls.placeholders import Template
 from tocsin.domain.targets.log import LogTarget
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults, TargetSchema, target_problem
 

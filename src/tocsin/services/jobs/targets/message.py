@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 
-from tocsin.domain.placeholder import Template
+from tocsin.domain.calls.placeholders import Template
 from tocsin.services.jobs.targets.base import Problems, target_problem
 
 

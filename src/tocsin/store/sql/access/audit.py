@@ -5,7 +5,7 @@ from heapq import nlargest
 
 from sqlalchemy import ColumnElement, Connection, delete, or_, select, text
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.store.port import AuditQuery, Page
 from tocsin.store.port.access import ActionQuery

@@ -4,10 +4,10 @@ from collections.abc import Mapping
 from dataclasses import asdict
 from typing import Any
 
-from tocsin.domain.access import Action, Grant, Role
-from tocsin.domain.audit import Actor, AuditEntry, AuditSubject, JsonText
-from tocsin.domain.job import Json
-from tocsin.domain.key import ApiKey, KeyOrigin
+from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject, JsonText
+from tocsin.domain.access.grants import Action, Grant, Role
+from tocsin.domain.access.keys import ApiKey, KeyOrigin
+from tocsin.domain.jobs.model import Json
 from tocsin.store.sql.common.rows import dump_json, load_json, sanitize_text
 
 _ACTIONS = {action.value: action for action in Action}

@@ -19,10 +19,10 @@ from sqlalchemy import (
 from sqlalchemy.exc import IntegrityError
 from typing_extensions import override
 
-from tocsin.domain.access import ALL_NAMESPACES, UNLIMITED
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.grants import ALL_NAMESPACES, UNLIMITED
+from tocsin.domain.access.keys import ApiKey, KeyOrigin, Session
 from tocsin.domain.instant import Millis
-from tocsin.domain.key import ApiKey, KeyOrigin, Session
 from tocsin.store.port import AccessStore, KeyCount
 from tocsin.store.sql.access.audit import (
     delete_oldest_entries,

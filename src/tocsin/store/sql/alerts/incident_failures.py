@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from sqlalchemy import Connection, select
 
 from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.sql.alerts.tables import incident_subjects

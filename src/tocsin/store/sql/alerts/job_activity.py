@@ -10,11 +10,11 @@ from tocsin.domain.alerts.job_deadlines import Allowance, next_fire_time
 from tocsin.domain.alerts.job_problems import SKIP_WINDOW, JobActivity
 from tocsin.domain.alerts.policy import DEFAULT_RULE, AlertPolicy, Rule
 from tocsin.domain.alerts.subjects import as_subject
-from tocsin.domain.deferred import Phase
+from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.alerts.job_deadlines import lost_periods
 from tocsin.store.sql.alerts.policies import load_policies
 from tocsin.store.sql.alerts.tables import (

@@ -9,7 +9,7 @@ from sqlalchemy import Connection, Row, bindparam, case, delete, func, select, u
 from sqlalchemy.dialects import postgresql, sqlite
 
 from tocsin.domain.alerts.job_deadlines import GRACE, LostPeriods, was_replaced_by_newer_run
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.tables import job_deadlines
 from tocsin.store.sql.common.id_lists import in_ids

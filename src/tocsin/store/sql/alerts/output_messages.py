@@ -12,9 +12,9 @@ from sqlalchemy import Connection, bindparam, delete, select, update
 from tocsin.domain.alerts.notification import RunOutput
 from tocsin.domain.alerts.reconcile import retry_delay
 from tocsin.domain.alerts.run_output import build_run_output, choose_replaced
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.outbox import QueuedOutput
 from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_check

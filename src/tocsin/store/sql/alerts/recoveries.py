@@ -12,7 +12,7 @@ from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_l
 from tocsin.domain.alerts.job_problems import prevents_recovery
 from tocsin.domain.alerts.job_signals import recovery_signal
 from tocsin.domain.alerts.signal import SignalKind
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind, fire_time_from_id
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.job_activity import RECENT, load_activities
 from tocsin.store.sql.alerts.job_deadlines import (

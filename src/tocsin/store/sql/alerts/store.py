@@ -14,13 +14,13 @@ from sqlalchemy import (
 )
 from typing_extensions import override
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import Subject, SubjectKind
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.alerts.policy import FOREVER, NO_LIMITS, AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.state import IncidentState
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.port.alerts import (
     AlertProcessingResult,

@@ -19,11 +19,11 @@ from tocsin.domain.alerts.lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
 from tocsin.domain.alerts.policy import FOREVER, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.deferred import missing_worker_signal
+from tocsin.domain.deferred.attempts import missing_worker_signal
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.monitors.state import Outage
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT

@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, select, text
 
-from tocsin.domain.backfill.model import Backfill, apply_result
-from tocsin.domain.execution import Execution
+from tocsin.domain.backfills.model import Backfill, apply_result
+from tocsin.domain.executions.model import Execution
 from tocsin.store.sql.backfills.tables import OPEN, backfills
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction

@@ -5,10 +5,10 @@ from collections.abc import Mapping, Sequence
 from sqlalchemy import Connection, bindparam, func, or_, select, text, true, union_all
 from typing_extensions import override
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.backfill.downstream import Upstream
-from tocsin.domain.backfill.model import Backfill, cancel, cover_periods
-from tocsin.domain.backfill.pacing import (
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.backfills.downstream import Upstream
+from tocsin.domain.backfills.model import Backfill, cancel, cover_periods
+from tocsin.domain.backfills.pacing import (
     RECENT_RUNS,
     PoolDemand,
     Surroundings,
@@ -16,12 +16,12 @@ from tocsin.domain.backfill.pacing import (
     estimate_duration,
     is_check_due,
 )
-from tocsin.domain.backfill.selection import Coverage, PeriodHistory
+from tocsin.domain.backfills.selection import Coverage, PeriodHistory
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.run_context import context_from_text
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.job import Job, Overlap
-from tocsin.domain.run_context import context_from_text
+from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.backfills import BackfillStore
 from tocsin.store.port.requests import IdempotentRequest
 from tocsin.store.sql.access.audit import write_audit

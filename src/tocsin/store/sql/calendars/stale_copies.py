@@ -4,9 +4,9 @@ from collections.abc import Iterable
 
 from sqlalchemy import Connection, select
 
-from tocsin.domain.codec import INHERITED_SCHEDULE
 from tocsin.domain.errors import Conflict
-from tocsin.domain.resources import DocumentKind
+from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
+from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.resources.tables import documents

@@ -7,11 +7,11 @@ from typing import Any
 from sqlalchemy import Connection, Select, bindparam, delete, select, text, update
 
 from tocsin.domain.calendars.edits import edit_job, edit_monitor, edit_schedule, find_postponed_run
-from tocsin.domain.codec import spec_text
 from tocsin.domain.errors import Conflict, StoreCorrupt
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.codec import spec_text
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.codec import monitor_spec_text
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate

@@ -14,11 +14,11 @@ from sqlalchemy import (
     update,
 )
 
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.claims.clock_rewind import RewindPlan
+from tocsin.domain.claims.planning import Timer
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.planning import Timer
-from tocsin.domain.rewind import RewindPlan
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import Cursor, RewindPlanner
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import min_id_at_time

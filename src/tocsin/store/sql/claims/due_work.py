@@ -12,12 +12,12 @@ from typing import Any, TypeAlias, TypeVar
 import structlog
 from msgspec.structs import replace
 
+from tocsin.domain.claims.planning import ClaimWindow, FirePlan, LiveCounts, Timer, is_replaceable
 from tocsin.domain.errors import LeaseRevoked
-from tocsin.domain.execution import Execution, Reason, State, close_execution
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.job import Job, JobStatus, MisfirePolicy, Overlap
-from tocsin.domain.planning import ClaimWindow, FirePlan, LiveCounts, Timer, is_replaceable
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy, Overlap
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_work_quota
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row

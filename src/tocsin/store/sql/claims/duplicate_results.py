@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, select
 
-from tocsin.domain.execution import Attempt, Execution, State, close_execution
+from tocsin.domain.executions.model import Attempt, Execution, State, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.store.port import CancelCheck
 from tocsin.store.sql.common.ids import id_chunks

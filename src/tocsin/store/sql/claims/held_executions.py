@@ -6,8 +6,8 @@ import structlog
 from sqlalchemy import Connection, Text, cast, select, text
 
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.execution import Execution
-from tocsin.domain.job import Job
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row, execution_from_row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.tables import CLAIMED, executions

@@ -6,7 +6,7 @@ from sqlalchemy import ColumnElement, Connection, bindparam, select, text, updat
 from typing_extensions import override
 
 from tocsin.domain.errors import LeaseRevoked
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.store.port import (
     CancelCheck,

@@ -5,10 +5,10 @@ from dataclasses import replace
 
 from sqlalchemy import Connection, bindparam, false, func, select, true, union_all
 
-from tocsin.domain.execution import State, execution_id
+from tocsin.domain.claims.planning import apply_overlap_policy
+from tocsin.domain.executions.model import State, execution_id
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Overlap
-from tocsin.domain.planning import apply_overlap_policy
+from tocsin.domain.jobs.model import Overlap
 from tocsin.store.port.maintenance import UpcomingFire
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.statements import Statements

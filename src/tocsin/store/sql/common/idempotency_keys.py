@@ -2,7 +2,7 @@
 
 from sqlalchemy import Connection, bindparam, delete, func, insert, select, text
 
-from tocsin.domain.hooks import DELIVERY_RETENTION
+from tocsin.domain.hooks.model import DELIVERY_RETENTION
 from tocsin.domain.instant import DAY, Millis
 from tocsin.store.port import IdempotentRequest
 from tocsin.store.sql.common.rows import request_from_row, request_row, sanitize_text

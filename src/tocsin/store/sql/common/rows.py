@@ -15,19 +15,19 @@ import msgspec
 import structlog
 from msgspec.structs import replace
 
-from tocsin.domain.codec import (
+from tocsin.domain.claims.planning import Timer
+from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.run_context import context_from_text, context_to_text
+from tocsin.domain.jobs.codec import (
     attempts_from_json,
     attempts_to_json,
     json_text,
     spec_from_json,
     spec_text,
 )
-from tocsin.domain.counters import ExecutionCounters
-from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind
-from tocsin.domain.job import Job, JobSpec, JobStatus, Json
-from tocsin.domain.planning import Timer
-from tocsin.domain.run_context import context_from_text, context_to_text
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json
+from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.store.port import IdempotentRequest, Node
 from tocsin.store.sql.common.tables import requests
 from tocsin.store.sql.executions.tables import executions

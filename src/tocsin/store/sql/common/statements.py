@@ -10,10 +10,10 @@ from typing import Any, NamedTuple, Protocol, TypeAlias, TypeVar
 from msgspec import Struct
 from sqlalchemy import Connection
 
-from tocsin.domain.codec import attempts_to_json
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.claims.planning import LiveCounts, Timer
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.planning import LiveCounts, Timer
+from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.store.sql.common.rows import Row, dump_json, last_error_kind
 from tocsin.store.sql.monitors.report_statements import ReportStatements
 

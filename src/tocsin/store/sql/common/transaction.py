@@ -11,9 +11,9 @@ from sqlalchemy import Connection
 from tocsin.domain.alerts.policy import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.dependencies.pairing import ParentResult
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.jobs.cache import JobCache

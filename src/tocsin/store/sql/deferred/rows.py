@@ -6,8 +6,8 @@ from contextlib import suppress
 import msgspec
 from sqlalchemy import Connection, bindparam, select, text
 
-from tocsin.domain.deferred import DeferredAttempt
-from tocsin.domain.deferred_timeouts import next_check, rewind_attempt
+from tocsin.domain.deferred.attempts import DeferredAttempt
+from tocsin.domain.deferred.timeouts import next_check, rewind_attempt
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.common.ids import id_chunks

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
-from tocsin.domain import deferred
-from tocsin.domain.deferred import DeferredRun, Phase
-from tocsin.domain.execution import State, TriggerKind
+from tocsin.domain.deferred import attempts as deferred
+from tocsin.domain.deferred.attempts import DeferredRun, Phase
+from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.store.port.deferred import (
     RunTransition,

@@ -8,20 +8,20 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, tuple_, update
 from typing_extensions import override
 
-from tocsin.domain import deferred
-from tocsin.domain.absent_runners import misses_runner, review_runners
 from tocsin.domain.alerts.policy import AlertPolicy
-from tocsin.domain.deferred import REVIEW_INTERVAL, DeferredAttempt, DeferredRun, Phase
-from tocsin.domain.deferred_timeouts import check_timeouts
+from tocsin.domain.deferred import attempts as deferred
+from tocsin.domain.deferred.attempts import REVIEW_INTERVAL, DeferredAttempt, DeferredRun, Phase
+from tocsin.domain.deferred.timeouts import check_timeouts
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.execution import Attempt, Execution, State, close_execution
-from tocsin.domain.execution import execution_id as scheduled_execution_id
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import Attempt, Execution, State, close_execution
+from tocsin.domain.executions.model import execution_id as scheduled_execution_id
+from tocsin.domain.executions.output import OutputChunk
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
-from tocsin.domain.output import OutputChunk
-from tocsin.domain.pools import requested_hold
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.pools.model import requested_hold
+from tocsin.domain.runners.absence import misses_runner, review_runners
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.store.port.deferred import (
     DeferredStore,

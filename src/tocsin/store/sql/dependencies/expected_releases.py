@@ -2,7 +2,7 @@
 
 from sqlalchemy import Connection, bindparam, select, text
 
-from tocsin.domain.backfill.pacing import OpenWait, expect_releases
+from tocsin.domain.backfills.pacing import OpenWait, expect_releases
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health
 from tocsin.store.sql.backfills.tables import NO_BACKFILL

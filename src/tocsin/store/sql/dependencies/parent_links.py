@@ -15,7 +15,7 @@ from tocsin.domain.dependencies.graph import (
 from tocsin.domain.dependencies.pairing import LinkedParent, newest_at_or_before
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import Statements

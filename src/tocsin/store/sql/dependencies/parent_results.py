@@ -14,7 +14,7 @@ from tocsin.domain.dependencies.pairing import (
     newest_at_or_before,
     period_schedule,
 )
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.monitors.due_times import earliest_report_time
 from tocsin.domain.monitors.model import REPORTS_KEPT, Monitor

@@ -11,19 +11,19 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
 
-from tocsin.domain.dependencies.model import Need, ParentWait
-from tocsin.domain.dependencies.pairing import LinkedParent, ParentResult
-from tocsin.domain.dependencies.waits import Decision, Outcome, decide
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind, close_execution
-from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.job import Job, Overlap
-from tocsin.domain.planning import (
+from tocsin.domain.claims.planning import (
     LiveCounts,
     apply_overlap_policy,
     is_replaceable,
     queue_on_overlap,
 )
-from tocsin.domain.run_context import context_to_text, update_context
+from tocsin.domain.dependencies.model import Need, ParentWait
+from tocsin.domain.dependencies.pairing import LinkedParent, ParentResult
+from tocsin.domain.dependencies.waits import Decision, Outcome, decide
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
+from tocsin.domain.executions.run_context import context_to_text, update_context
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
 from tocsin.store.sql.claims.held_executions import try_decode_execution

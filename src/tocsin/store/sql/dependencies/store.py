@@ -9,7 +9,7 @@ from typing_extensions import override
 from tocsin.domain.dependencies.graph import plan_follow, used_parent_error
 from tocsin.domain.dependencies.waits import run_after
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore
 from tocsin.store.sql.common.base import engine_transaction, read_transaction

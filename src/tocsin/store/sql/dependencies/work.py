@@ -8,15 +8,15 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, exists, select
 
-from tocsin.domain.codec import spec_from_json
 from tocsin.domain.dependencies.pairing import (
     ParentResult,
     find_ignored_results,
     find_report_results,
 )
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.codec import spec_from_json
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
 from tocsin.domain.schedule.kinds import OnDemand

@@ -21,7 +21,7 @@ from sqlalchemy import (
     values,
 )
 
-from tocsin.domain.execution import State
+from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
 from tocsin.store.port import BucketCount, BucketSample
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks

@@ -7,12 +7,12 @@ from sqlalchemy import Connection, bindparam, select
 
 from tocsin.domain.alerts.job_signals import describe_signal
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.deferred import Phase, attempt_so_far
-from tocsin.domain.execution import Attempt, Execution
-from tocsin.domain.job import Job
+from tocsin.domain.deferred.attempts import Phase, attempt_so_far
+from tocsin.domain.executions.model import Attempt, Execution
+from tocsin.domain.executions.terminal import plain_text
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.registry import UnknownTarget
-from tocsin.domain.terminal import plain_text
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.statements import Statements

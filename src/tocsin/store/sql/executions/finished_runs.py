@@ -8,9 +8,9 @@ from collections.abc import Callable, Sequence
 from collections.abc import Set as AbstractSet
 
 from tocsin.domain.alerts.policy import NO_LIMITS, RunLimits
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.finished_runs import Outcomes
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.outcomes import Outcomes
 from tocsin.domain.reliability.counts import JobLookup
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.alerts.output_messages import queue_output_messages

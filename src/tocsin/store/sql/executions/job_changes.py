@@ -4,13 +4,13 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
 
-from tocsin.domain.codec import spec_from_json
-from tocsin.domain.deferred import Phase
-from tocsin.domain.execution import Execution, Reason, State
+from tocsin.domain.claims.planning import LiveCounts
+from tocsin.domain.deferred.attempts import Phase
+from tocsin.domain.executions.job_changes import affects_waiting, revise_waiting
+from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.planning import LiveCounts
-from tocsin.domain.waiting import affects_waiting, revise_waiting
+from tocsin.domain.jobs.codec import spec_from_json
+from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import UNREADABLE, execution_from_row, load_json
 from tocsin.store.sql.common.statements import Statements

@@ -24,9 +24,9 @@ from sqlalchemy import (
     tuple_,
 )
 
-from tocsin.domain.deferred import Phase
+from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.store.port import ExecutionQuery, Page
 from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.rows import Row, execution_from_row

@@ -4,7 +4,13 @@ from collections.abc import Iterable, Iterator
 
 from sqlalchemy import Connection, LargeBinary, bindparam, delete, func, select
 
-from tocsin.domain.output import KEPT_HEAD, KEPT_TAIL, NewOutput, OutputChunk, OutputShare
+from tocsin.domain.executions.output import (
+    KEPT_HEAD,
+    KEPT_TAIL,
+    NewOutput,
+    OutputChunk,
+    OutputShare,
+)
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.tables import output_chunks
 

@@ -1,13 +1,13 @@
-"""Storage of the parameters and windows of runs: see ``domain.windows``."""
+"""Storage of the parameters and windows of runs: see ``domain.executions.since_windows``."""
 
 from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, select, update
 
-from tocsin.domain.execution import Execution, State, TriggerKind
+from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.executions.run_context import context_to_text
+from tocsin.domain.executions.since_windows import bind_context, covered_window, first_window_start
 from tocsin.domain.instant import Millis
-from tocsin.domain.run_context import context_to_text
-from tocsin.domain.windows import bind_context, covered_window, first_window_start
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import insert_new_rows

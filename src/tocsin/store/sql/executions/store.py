@@ -12,13 +12,13 @@ from sqlalchemy import (
 )
 from typing_extensions import override
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.claims.planning import LiveCounts, is_replaceable
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.execution import Execution, Reason, TriggerKind, close_execution
+from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import JobStatus
-from tocsin.domain.lifecycle import reject_retired
-from tocsin.domain.planning import LiveCounts, is_replaceable
+from tocsin.domain.jobs.lifecycle import reject_retired
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import (
     AdmissionCheck,
     ExecutionStore,

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, bindparam, case, select, text, update
 
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.sql.common import scans

@@ -13,13 +13,13 @@ from sqlalchemy import (
     update,
 )
 
-from tocsin.domain import deferred
-from tocsin.domain.codec import attempts_to_json
-from tocsin.domain.deferred import DeferredRun
-from tocsin.domain.execution import Execution, Reason, State, TriggerKind, close_execution
+from tocsin.domain.claims.planning import may_skip_fires
+from tocsin.domain.deferred import attempts as deferred
+from tocsin.domain.deferred.attempts import DeferredRun
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.instant import MAX_INSTANT, Millis
-from tocsin.domain.job import Job
-from tocsin.domain.planning import may_skip_fires
+from tocsin.domain.jobs.codec import attempts_to_json
+from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.alerts.job_deadlines import request_checks
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
 from tocsin.store.sql.common.rows import (

@@ -6,8 +6,8 @@ from msgspec.structs import asdict
 from sqlalchemy import Connection, delete, select
 from typing_extensions import override
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.hooks import Hook
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.hooks.model import Hook
 from tocsin.store.port.hooks import HookStore
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction

@@ -7,7 +7,7 @@ from collections.abc import Set as AbstractSet
 from sqlalchemy import Connection, bindparam, delete, select, text
 
 from tocsin.domain.errors import CapacityExceeded, FieldProblem, InvalidInput
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.store.port import NewJob, StorageLimits
 from tocsin.store.port.jobs import name_taken_problem

@@ -8,7 +8,7 @@ from sqlalchemy import Connection
 
 from tocsin.domain.alerts.policy import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.job import Job
+from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements

@@ -5,8 +5,8 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import ColumnElement, Connection, Select, select, text
 
-from tocsin.domain.execution import State
-from tocsin.domain.job import JobStatus
+from tocsin.domain.executions.model import State
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.schedule.kinds import At, OnDemand
 from tocsin.store.port import JobQuery
 from tocsin.store.sql.common.scans import has_at_most

@@ -8,8 +8,8 @@ from typing import Any
 
 from sqlalchemy import ColumnElement, Connection, and_, case, func, select, text
 
-from tocsin.domain.execution import TriggerKind
-from tocsin.domain.job import JobStatus
+from tocsin.domain.executions.model import TriggerKind
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import STATUS
 from tocsin.store.sql.jobs.tables import jobs

@@ -12,9 +12,9 @@ from tocsin.domain.alerts.job_signals import (
 )
 from tocsin.domain.alerts.policy import NO_LIMITS, RunLimits
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.finished_runs import Outcomes, Streaks
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.outcomes import Outcomes, Streaks
 from tocsin.store.sql.alerts.job_deadlines import add_lost_periods
 from tocsin.store.sql.alerts.recoveries import (
     end_alerts_of_waits,

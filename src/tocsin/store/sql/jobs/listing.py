@@ -7,8 +7,8 @@ from typing import Any, TypeAlias
 from sqlalchemy import Connection, func, select, text
 
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.execution import State
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.executions.model import State
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobQuery, JobSort, JobView, Page, ScheduledJobList
 from tocsin.store.port.jobs import COUNTED_PAGES
 from tocsin.store.sql.common.ids import is_id, sorted_chunks

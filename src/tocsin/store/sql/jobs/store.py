@@ -7,15 +7,15 @@ from typing import Literal
 from sqlalchemy import Connection, bindparam, delete, select, text, update
 from typing_extensions import override
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.grouping import pausing_rule
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.claims.planning import Timer
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
-from tocsin.domain.execution import Execution, Reason
+from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.job import Job, JobStatus
-from tocsin.domain.planning import Timer
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import (
     CreateOutcome,

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, or_, select, text
 
-from tocsin.domain.execution import Execution, TriggerKind
+from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobView
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import min_id_at_time

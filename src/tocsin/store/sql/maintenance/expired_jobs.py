@@ -3,7 +3,7 @@
 from sqlalchemy import Connection, or_, select
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.kinds import At
 from tocsin.store.sql.alerts.signals import find_alerting_subjects
 from tocsin.store.sql.common.statements import Statements

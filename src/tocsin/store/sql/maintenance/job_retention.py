@@ -9,10 +9,10 @@ from typing import Any, NamedTuple
 
 from sqlalchemy import Connection, bindparam, func, literal, select, text
 
-from tocsin.domain.execution import State, TriggerKind
+from tocsin.domain.executions.model import State, TriggerKind
+from tocsin.domain.executions.retention import NEWEST_KEPT, Retention
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import JobStatus
-from tocsin.domain.retention import NEWEST_KEPT, Retention
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.columns import Id

@@ -11,9 +11,9 @@ from typing import Any
 from sqlalchemy import Connection, bindparam, case, delete, select, text, tuple_, update
 
 from tocsin.domain.duration import parse_duration
-from tocsin.domain.execution import State, fire_time_from_id
+from tocsin.domain.executions.model import State, fire_time_from_id
+from tocsin.domain.executions.retention import LATE_END
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.retention import LATE_END
 from tocsin.store.sql.backfills.tables import backfills
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.id_lists import in_ids

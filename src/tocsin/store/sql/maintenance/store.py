@@ -6,10 +6,10 @@ from functools import partial
 from sqlalchemy import Connection
 from typing_extensions import override
 
-from tocsin.domain.counters import ExecutionCounters
+from tocsin.domain.claims.planning import Timer
+from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import Millis
-from tocsin.domain.planning import Timer
-from tocsin.domain.retention import Retention
+from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.store.port import MaintenanceStore, Stats
 from tocsin.store.port.maintenance import UpcomingFire
 from tocsin.store.sql.claims.upcoming_fires import (

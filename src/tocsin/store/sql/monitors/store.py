@@ -7,9 +7,9 @@ from typing import Any
 from sqlalchemy import Connection, Executable, bindparam, delete, func, select, text, update
 from typing_extensions import override
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.audit import AuditEntry
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.monitors.model import Health, Monitor

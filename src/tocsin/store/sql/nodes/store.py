@@ -6,9 +6,9 @@ from dataclasses import replace
 from sqlalchemy import Connection, bindparam, delete, insert, select, update
 from typing_extensions import override
 
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Json
+from tocsin.domain.jobs.model import Json
 from tocsin.store.port import Node, NodeStore, Rescuer
 from tocsin.store.sql.claims.held_executions import (
     load_claimed_rows,

@@ -10,11 +10,11 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, or_, select, update
 
-from tocsin.domain.execution import Execution, State, close_execution
+from tocsin.domain.executions.after_attempt import cancellation_reason
+from tocsin.domain.executions.model import Execution, State, close_execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.pools import PoolLoad
-from tocsin.domain.settle import cancellation_reason
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.pools.model import PoolLoad
 from tocsin.store.port import Claim, ClaimRequest
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import CHUNK

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, bindparam, select
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.pools import DEFAULT_MAX_WAIT, Pool, describe_wait
+from tocsin.domain.pools.model import DEFAULT_MAX_WAIT, Pool, describe_wait
 from tocsin.store.port.pools import SHOWN_HOLDERS
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.pools.entries import (

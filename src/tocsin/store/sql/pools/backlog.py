@@ -8,7 +8,7 @@ from typing import Any
 
 from sqlalchemy import Connection, bindparam, select, text
 
-from tocsin.domain.execution import Execution, Reason, State, close_execution
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import CHUNK

@@ -22,10 +22,10 @@ from sqlalchemy import (
     update,
 )
 
-from tocsin.domain.execution import Execution, State
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job
-from tocsin.domain.pools import Pool, PoolLoad, TokenBucket, WaitReason
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.pools.model import Pool, PoolLoad, TokenBucket, WaitReason
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.pools import PoolEntry
 from tocsin.store.sql.common.ids import sorted_chunks

@@ -6,10 +6,10 @@ from dataclasses import replace
 from sqlalchemy import Connection, func, select, tuple_
 from typing_extensions import override
 
-from tocsin.domain.audit import AuditEntry
-from tocsin.domain.execution import Execution
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.pools import WaitReason
+from tocsin.domain.pools.model import WaitReason
 from tocsin.store.port.pools import SHOWN_HOLDERS, PoolEntry, PoolStore, PoolUsage, PoolWait
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction

@@ -9,7 +9,7 @@ from operator import attrgetter
 
 from sqlalchemy import Connection, bindparam, delete, func, select
 
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.reliability.counts import (
     DailyCounts,

@@ -7,7 +7,7 @@ import msgspec
 from sqlalchemy import BindParameter, Connection, bindparam, select
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import JobStatus
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.reliability.subjects import (
     GROUP_PREFIX,
     ONE_OFF_KIND,

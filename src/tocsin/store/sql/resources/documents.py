@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, delete
 from typing_extensions import override
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.schedule import schedule_from_json
 from tocsin.store.port.documents import Document, DocumentKind, DocumentStore
 from tocsin.store.sql.access.audit import write_audit

@@ -7,14 +7,14 @@ from typing import Any
 from sqlalchemy import Connection, Select, exists, select, text
 
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.references import (
+from tocsin.domain.resources.kinds import JOB, MONITOR, SECRET, DocumentKind
+from tocsin.domain.resources.references import (
     CAN_RUN,
     NEEDED_TO_RUN,
     Reference,
     calendar_references,
     job_references,
 )
-from tocsin.domain.resources import JOB, MONITOR, SECRET, DocumentKind
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.store.port.documents import Document, ResourceUser
 from tocsin.store.port.monitors import MonitorWithState

@@ -5,11 +5,11 @@ from functools import cache
 
 from sqlalchemy import Connection
 
-from tocsin.domain.command_runs import is_for_all_runners
-from tocsin.domain.deferred import DeferredRun, Phase
+from tocsin.domain.deferred.attempts import DeferredRun, Phase
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Overlap
-from tocsin.domain.run_admission import answer_request, overlap_per_runner
+from tocsin.domain.jobs.model import Overlap
+from tocsin.domain.runners.command_runs import is_for_all_runners
+from tocsin.domain.runners.run_admission import answer_request, overlap_per_runner
 from tocsin.store.port.deferred import RunAnswers, RunRequest
 from tocsin.store.sql.runners.store import load_namespace_runners, load_runners
 

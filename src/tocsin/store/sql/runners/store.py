@@ -8,13 +8,13 @@ from msgspec.structs import replace
 from sqlalchemy import ColumnElement, Connection, Row, bindparam, delete, func, select, update
 from typing_extensions import override
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import Conflict
-from tocsin.domain.execution import Execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.lifecycle import JobChange
-from tocsin.domain.runner_instances import admit_instance, instance_id
-from tocsin.domain.runners import OFFLINE_AFTER, Instances, Runner, RunnerHost
+from tocsin.domain.jobs.lifecycle import JobChange
+from tocsin.domain.runners.instances import admit_instance, instance_id
+from tocsin.domain.runners.model import OFFLINE_AFTER, Instances, Runner, RunnerHost
 from tocsin.store.port.runners import RunnerStore
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import read_transaction, write_transaction

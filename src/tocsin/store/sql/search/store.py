@@ -8,7 +8,7 @@ from sqlalchemy import Column, ColumnElement, Connection, Table, and_, func, or_
 from typing_extensions import override
 
 from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.search import Pattern, SearchHit, SearchTerm
+from tocsin.domain.search.terms import Pattern, SearchHit, SearchTerm
 from tocsin.store.port.search import SearchQuery, SearchStore
 from tocsin.store.sql.common.base import StoreBase, read_transaction
 from tocsin.store.sql.common.rows import fold_case, load_json, sanitize_text

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from sqlalchemy import Connection, delete, func, select
 from typing_extensions import override
 
-from tocsin.domain.audit import AuditEntry
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.store.port import SecretStore, StoredSecret
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction

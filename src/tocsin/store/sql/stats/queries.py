@@ -5,10 +5,10 @@ from typing import Any
 
 from sqlalchemy import Connection, false, func, select, text, true
 
-from tocsin.domain.counters import ExecutionCounters, floor_to_minute
-from tocsin.domain.deferred import Phase
+from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.instant import Millis
-from tocsin.domain.job import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.stats.counters import ExecutionCounters, floor_to_minute
 from tocsin.store.sql.common.rows import decode_execution_counts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.executions.tables import executions

@@ -1,0 +1,1 @@
+"""API keys, sessions, roles and the audit log."""

@@ -1,0 +1,1 @@
+"""Outgoing calls: where they may go, and what they contain."""

@@ -1,0 +1,216 @@
+"""Egress rules: the hosts, networks and ports that outgoing requests may reach.
+
+The first matching rule decides:
+
+1. The deny list forbids a destination; ``*`` forbids everything outside the allow list.
+2. The allow list permits a destination.
+3. Addresses outside the public internet are forbidden.
+4. If a port list is configured, all other ports are forbidden.
+"""
+
+import re
+from collections.abc import Iterable
+from dataclasses import dataclass
+from ipaddress import ip_network
+
+from tocsin.domain.calls.networks import (
+    Address,
+    Network,
+    embedded_ipv4_addresses,
+    literal_address,
+    parse_address,
+    requires_network_rule,
+    why_not_public,
+)
+
+_NAME = re.compile(r"(\*\.)?[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?")
+_PORTS = re.compile(r"(\d{1,5})(?:-(\d{1,5}))?")
+_ONLY_ALLOWED = "only addresses on the allow list may be called (TOCSIN_EGRESS_DENY has *)"
+_LOOPBACK = (parse_address("127.0.0.1"), parse_address("::1"))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class HostRule:
+    """An allow or deny entry: a network, host or wildcard domain, with an optional port."""
+
+    text: str
+    """The rule as it was configured, for error messages."""
+    network: Network | None = None
+    name: str | None = None
+    """The host name in lower case; a leading dot matches subdomains."""
+    port: int | None = None
+
+    def matches(self, host: str, port: int, addresses: Iterable[Address]) -> bool:
+        """Whether the rule matches a call's host name or any of its addresses."""
+        if self.port is not None and self.port != port:
+            return False
+        if self.network is not None:
+            return any(address in self.network for address in addresses)
+        name = self.name or ""
+        return host.endswith(name) if name.startswith(".") else host == name
+
+
+def parse_host_rules(text: str) -> tuple[HostRule, ...]:
+    """Parse comma-separated networks and hosts; raises ``ValueError`` for an invalid entry."""
+    return tuple(_parse_host_rule(one.strip()) for one in text.split(",") if one.strip())
+
+
+def parse_ports(text: str) -> tuple[range, ...]:
+    """Parse comma-separated ports and port ranges; raises ``ValueError`` for an invalid entry."""
+    found = []
+    for one in text.split(","):
+        word = one.strip()
+        if not word:
+            continue
+        match = _PORTS.fullmatch(word)
+        low = int(match[1]) if match else 0
+        high = int(match[2] or low) if match else 0
+        if not 0 < low <= high <= 65_535:
+            raise ValueError(f"{word!r} is not a port or a range of ports such as 443 or 8000-8999")
+        found.append(range(low, high + 1))
+    return tuple(found)
+
+
+def _parse_host_rule(text: str) -> HostRule:
+    word = text.lower()
+    try:
+        return HostRule(text=text, network=ip_network(word))
+    except ValueError:
+        pass
+    if "/" in word:
+        raise ValueError(
+            f"{text!r} is not a network such as 10.0.0.0/8 or fd00::/8 (no bits may be set behind "
+            "the prefix)"
+        )
+    host, port = word, None
+    if word.startswith("["):
+        host, _, rest = word[1:].partition("]")
+        if rest:
+            port = _parse_single_port(rest.removeprefix(":"), text)
+    elif word.count(":") == 1:
+        host, _, rest = word.partition(":")
+        port = _parse_single_port(rest, text)
+    try:
+        return HostRule(text=text, network=ip_network(host), port=port)
+    except ValueError:
+        pass
+    host = host.removesuffix(".")
+    if literal_address(host) is not None or not _NAME.fullmatch(host) or ".." in host:
+        raise ValueError(
+            f"{text!r} is neither a network (10.0.0.0/8), an address (10.1.2.3, 10.1.2.3:8080, "
+            "[fd00::1]:8080) nor a host (hooks.internal, *.internal, hooks.internal:8080)"
+        )
+    return HostRule(text=text, name=host.removeprefix("*"), port=port)
+
+
+def _allow_list_hint(host: str, port: int, address: Address | None) -> str:
+    """Suggest the narrowest setting that would allow a destination."""
+    if address is not None and requires_network_rule(address):
+        return "only its network in TOCSIN_EGRESS_ALLOW can allow it"
+    literal = literal_address(host)
+    name = host if literal is None else str(literal)
+    rule = f"[{name}]:{port}" if ":" in name else f"{name}:{port}"
+    return (
+        f"to allow it, start the server with --egress-allow {rule}, or add {rule} to "
+        "TOCSIN_EGRESS_ALLOW"
+    )
+
+
+def _parse_single_port(text: str, whole: str) -> int:
+    ports = parse_ports(text)
+    if len(ports) != 1 or len(ports[0]) != 1:
+        raise ValueError(f"{whole!r} has a port that is not a number from 1 to 65535")
+    return ports[0].start
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class EgressRules:
+    """Permitted destinations; by default any public address and port."""
+
+    allow: tuple[HostRule, ...] = ()
+    deny: tuple[HostRule, ...] = ()
+    only_allowed: bool = False
+    """Whether only the allow list is reachable."""
+    ports: tuple[range, ...] = ()
+    """The allowed ports; empty allows all."""
+
+    @classmethod
+    def parse(
+        cls, *, allow: str = "", deny: str = "", ports: str = "", own: str = ""
+    ) -> "EgressRules":
+        """Parse the egress settings; raises ``ValueError`` for an invalid entry.
+
+        ``own`` is the node's own address, to be added to the allow list.
+        """
+        denied = [one.strip() for one in deny.split(",")]
+        return cls(
+            allow=parse_host_rules(f"{allow},{own}"),
+            deny=parse_host_rules(",".join(one for one in denied if one != "*")),
+            only_allowed="*" in denied,
+            ports=parse_ports(ports),
+        )
+
+    def why_forbidden(self, host: str, port: int, address: str) -> str | None:
+        """Return why a call to ``host`` at ``address`` is forbidden, or ``None``.
+
+        ``host`` is lower-case ASCII. If a proxy resolves it, ``address`` is empty and only the name
+        is checked. Raises ``ValueError`` for an invalid address.
+        """
+        host = host.removesuffix(".")
+        if address:
+            return self._check_address(host, port, parse_address(address))
+        return self.why_host_forbidden(host, port) or self._check_unresolved(host, port)
+
+    def why_host_forbidden(self, host: str, port: int) -> str | None:
+        """Return why a host is forbidden regardless of DNS, or ``None``.
+
+        Covers denied names, IP literals, and ``localhost`` with its subdomains (RFC 6761, 6.3).
+        """
+        host = host.removesuffix(".")
+        address = literal_address(host)
+        if address is not None:
+            return self._check_address(host, port, address)
+        if host == "localhost" or host.endswith(".localhost"):
+            reasons = [self._check_address(host, port, one) for one in _LOOPBACK]
+            return None if None in reasons else reasons[0]
+        for rule in self.deny:
+            if rule.network is None and rule.matches(host, port, ()):
+                return f"{rule.text} is on the deny list (TOCSIN_EGRESS_DENY)"
+        return None
+
+    def _check_unresolved(self, host: str, port: int) -> str | None:
+        """Return why the allow list or port list forbids an unresolved host name, or ``None``."""
+        if literal_address(host) is not None:
+            return None  # Its address was already checked.
+        for rule in self.allow:
+            if rule.network is None and rule.matches(host, port, ()):
+                return None if rule.port is not None else self._check_port(port)
+        if self.only_allowed:
+            return f"{_ONLY_ALLOWED}; {_allow_list_hint(host, port, None)}"
+        return self._check_port(port)
+
+    def _check_address(self, host: str, port: int, address: Address) -> str | None:
+        inner = embedded_ipv4_addresses(address)
+        for rule in self.deny:
+            if rule.matches(host, port, (address, *inner)):
+                return f"{rule.text} is on the deny list (TOCSIN_EGRESS_DENY)"
+        special = why_not_public(address)
+        for rule in self.allow:
+            # An ambiguous address must be allowed in every interpretation.
+            matches = rule.matches(host, port, (address,)) or (
+                bool(inner) and all(rule.matches(host, port, (one,)) for one in inner)
+            )
+            if matches and (
+                rule.network is not None or not (special and requires_network_rule(address))
+            ):
+                return None if rule.port is not None else self._check_port(port)
+        if self.only_allowed:
+            return f"{_ONLY_ALLOWED}; {_allow_list_hint(host, port, address)}"
+        if special is not None:
+            return f"{special}; {_allow_list_hint(host, port, address)}"
+        return self._check_port(port)
+
+    def _check_port(self, port: int) -> str | None:
+        if not self.ports or any(port in ports for ports in self.ports):
+            return None
+        return f"port {port} is not among the ports of TOCSIN_EGRESS_PORTS"

@@ -1,0 +1,58 @@
+"""The values of placeholders for one attempt."""
+
+from datetime import timedelta
+from functools import lru_cache
+
+from tocsin.domain.calls.placeholders import FIRE_DATE, PARAM, SINCE_NAMES
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.executions.since_windows import period_start
+from tocsin.domain.instant import format_instant
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.schedule.zones import to_local_datetime
+
+format_fire_time = lru_cache(1_024)(format_instant)
+"""A cached timestamp formatter, because many executions have the same fire time."""
+
+
+class RunValues(dict[str, str]):
+    """Placeholder values by name. Dates, windows and parameters are computed when they are read."""
+
+    __slots__ = ("execution", "job")
+
+    execution: Execution
+    job: Job
+
+    def __missing__(self, name: str) -> str:
+        execution, spec = self.execution, self.job.spec
+        context = execution.context or NO_CONTEXT
+        if name.startswith(PARAM):
+            return with_defaults(spec.params, context.params)[name.removeprefix(PARAM)]
+        if name.startswith(FIRE_DATE):
+            local = to_local_datetime(execution.logical_time, spec.schedule.timezone)
+            return str(local.date() + timedelta(days=int(name.removeprefix(FIRE_DATE) or 0)))
+        if name not in SINCE_NAMES:
+            raise KeyError(name)
+        since = context.since
+        if since is None:  # A test call, or a run that was claimed just before the job was edited.
+            since = period_start(spec.schedule, execution.logical_time)
+        if name == "since":
+            return format_instant(since)
+        return str(since if name == "since_ms" else since // 1_000)
+
+
+def placeholder_values(job: Job, execution: Execution, number: int) -> RunValues:
+    """Return the values of all placeholders but secrets. Add these in place: a copy lacks some."""
+    at = execution.logical_time
+    values = RunValues(
+        fire_time=format_fire_time(at),
+        fire_time_ms=str(at),
+        fire_time_s=str(at // 1_000),
+        execution_id=execution.id,
+        job_id=execution.job_id,
+        job_name=execution.job_name,
+        attempt=str(number),
+    )
+    values.job, values.execution = job, execution
+    return values

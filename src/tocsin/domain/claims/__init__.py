@@ -1,0 +1,1 @@
+"""Turning due timers into executions that one node holds."""

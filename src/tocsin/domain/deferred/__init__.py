@@ -1,0 +1,1 @@
+"""Attempts whose work continues elsewhere and reports later."""

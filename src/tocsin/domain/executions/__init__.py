@@ -1,0 +1,1 @@
+"""Executions, their attempts and their output."""

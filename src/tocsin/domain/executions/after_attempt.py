@@ -1,0 +1,150 @@
+"""The next state of an execution after an attempt ends or is lost."""
+
+from msgspec.structs import replace
+
+from tocsin.domain.credentials.model import TOKEN_REJECTED
+from tocsin.domain.executions.model import (
+    MAX_LOST_IN_A_ROW,
+    Attempt,
+    ErrorKind,
+    Execution,
+    Reason,
+    State,
+    TriggerKind,
+    close_execution,
+    count_attempts_used,
+    count_consecutive_lost,
+    lost_attempt,
+)
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
+from tocsin.domain.jobs.parameters import lacks_values
+from tocsin.domain.pools.model import requested_hold
+
+# Aliases for speed: see domain/value.py.
+_SUCCEEDED = State.SUCCEEDED
+_ACTIVE = JobStatus.ACTIVE
+
+
+def settle_attempt(
+    execution: Execution,
+    attempt: Attempt,
+    spec: JobSpec,
+    *,
+    now: Millis,
+    request_written: bool,
+    retry_after: Millis | None = None,
+    retryable: bool | None = None,
+) -> Execution:
+    """Return the execution's next state after a finished attempt.
+
+    With ``at_most_once`` it is never retried if any byte may have been sent (``request_written``).
+    ``retryable`` overrides the target's decision about this failure.
+    """
+    if retry_after and spec.pool is not None:
+        attempt = replace(attempt, holds_pool_until=requested_hold(attempt, retry_after, now))
+    attempts = (*execution.attempts, attempt)
+    if attempt.error_kind is None:
+        return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)
+    if attempt.error_kind is ErrorKind.CANCELLED:
+        return close_execution(execution, State.CANCELLED, Reason.REQUESTED, now, attempts=attempts)
+    counted = count_attempts_used(attempts)
+    if retryable is None:
+        retryable = spec.target.is_retryable(attempt, spec.retry) or _is_first_token_rejection(
+            attempts
+        )
+    again = (
+        counted < spec.retry.max_attempts
+        and retryable
+        and not (spec.delivery is DeliveryMode.AT_MOST_ONCE and request_written)
+    )
+    if not again:
+        return close_execution(execution, State.FAILED, None, now, attempts=attempts)
+    delay = spec.retry.delay(counted, execution_id=execution.id, retry_after=retry_after)
+    return mark_pending(execution, now + delay, attempts=attempts)
+
+
+def mark_pending(
+    execution: Execution, available_at: Millis, *, attempts: tuple[Attempt, ...] | None = None
+) -> Execution:
+    """Return the execution as pending, claimable from ``available_at``."""
+    return replace(
+        execution,
+        state=State.PENDING,
+        available_at=available_at,
+        owner=None,
+        finished_at=None,
+        attempts=execution.attempts if attempts is None else attempts,
+    )
+
+
+def rescue_execution(execution: Execution, job: Job | None, *, node: str, now: Millis) -> Execution:
+    """Return an execution's next state after the node that claimed it lost its lease.
+
+    An execution that is not yet due becomes pending again. Any other may have started, so it gets a
+    lost attempt and is retried if the job allows. This includes all ``exact`` executions, which are
+    claimed only when due. ``job`` is ``None`` if it was purged.
+    """
+    starts_at = execution.due if execution.available_at is None else execution.available_at
+    started = execution.exact or starts_at <= now
+    after = execution
+    if started:
+        attempt = lost_attempt(execution, node=node, now=now)
+        after = replace(execution, attempts=(*execution.attempts, attempt))
+    reason = cancellation_reason(execution, job)
+    if reason is not None:
+        return close_execution(after, State.CANCELLED, reason, now)
+    if not started:
+        return mark_pending(after, starts_at)
+    at_most_once = job is not None and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
+    if at_most_once or count_consecutive_lost(after.attempts) >= MAX_LOST_IN_A_ROW:
+        return close_execution(after, State.FAILED, Reason.LOST, now)
+    return mark_pending(after, now)
+
+
+def cancellation_reason(execution: Execution, job: Job | None) -> Reason | None:
+    """Return why the job's status or schedule forbids an execution's next attempt, or ``None``."""
+    if job is not None and job.status is _ACTIVE and job.version == execution.job_version:
+        return None
+    if job is None or job.status is JobStatus.DELETED:
+        return Reason.DELETED
+    if job.status is JobStatus.CANCELLED:
+        return Reason.REQUESTED
+    if job.is_paused and not _was_requested_during_pause(execution, job):
+        return Reason.PAUSED
+    if lacks_values(job.spec.params, (execution.context or NO_CONTEXT).params):
+        return Reason.CHANGED  # An edit added a parameter without a default.
+    return Reason.CHANGED if was_rescheduled(execution, job) else None
+
+
+def _was_requested_during_pause(execution: Execution, job: Job) -> bool:
+    manual = execution.trigger is not TriggerKind.SCHEDULE
+    return manual and execution.job_version >= (job.paused_version or 0)
+
+
+def was_rescheduled(execution: Execution, job: Job) -> bool:
+    """Whether an edit has removed a scheduled run's fire times from the schedule.
+
+    A run that has made an attempt keeps its retries, unless the job's only run was moved.
+    """
+    schedule, fire_time = job.spec.schedule, execution.fire_time
+    if execution.trigger is not TriggerKind.SCHEDULE or execution.job_version >= job.version:
+        return False
+    if execution.attempts and not schedule.is_once:
+        return False
+    if job.spec.after and schedule.is_on_demand:  # Its first parent gave it the time.
+        return False
+    try:
+        kept = schedule.next_after(fire_time - 1)
+    except ValueError:  # An unknown time zone must not fail the claims of other jobs.
+        return False
+    return kept is None or kept > (execution.skipped_until or fire_time)
+
+
+def _is_first_token_rejection(attempts: tuple[Attempt, ...]) -> bool:
+    """Whether the last attempt is the first whose access token was rejected with status 401."""
+    *earlier, last = (
+        one.http_status == 401 and TOKEN_REJECTED in (one.error or "") for one in attempts
+    )
+    return last and not any(earlier)

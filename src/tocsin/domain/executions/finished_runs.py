@@ -1,0 +1,131 @@
+"""What a batch of finished runs means for their jobs."""
+
+from collections.abc import Callable, Sequence
+from collections.abc import Set as AbstractSet
+
+from tocsin.domain.alerts.job_deadlines import needs_deadline
+from tocsin.domain.alerts.job_signals import (
+    failure_signal,
+    is_miss,
+)
+from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.executions.missed_runs import is_excused
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.stats.counters import ExecutionCounters, floor_to_minute
+
+# Enum members bound to module names for speed: see domain/value.py.
+_SUCCEEDED = State.SUCCEEDED
+_FAILED = State.FAILED
+
+LastPlanned = Callable[[str, Millis], Millis | None]
+"""Returns a job's latest planned fire time up to an instant."""
+
+
+class Outcomes:
+    """Finished runs, sorted by what follows from them.
+
+    Skipped runs of the jobs in ``running`` are not missed.
+    """
+
+    def __init__(
+        self, runs: Sequence[Execution], running: AbstractSet[str], last_planned: LastPlanned
+    ) -> None:
+        self.counts: dict[tuple[Millis, str, bool], ExecutionCounters] = {}
+        """By minute, namespace, and whether the runs are excused."""
+        self.reruns: list[Execution] = []
+        """Runs for an earlier period, which may belong to a backfill."""
+        self.backfilled: list[Execution] = []
+        """Those of them that say nothing about their job's health."""
+        self.results: list[Execution] = []
+        """The other successes and failures."""
+        self.lost: list[Execution] = []
+        """Runs without a result, after which their job must succeed by a deadline."""
+        self.missed: dict[str, Execution] = {}
+        self.purged: dict[str, Execution] = {}
+        self.waited: list[Execution] = []
+        """Other runs that ended after a wait for parents."""
+        by_minute, results = self.counts, self.results
+        for run in runs:
+            if run.finished_at is None:
+                continue
+            state = run.state
+            excused = state is not _SUCCEEDED and is_excused(run)
+            key = (floor_to_minute(run.finished_at), run.namespace, excused)
+            counts = by_minute.get(key)
+            if counts is None:
+                counts = by_minute[key] = ExecutionCounters()
+            counts.add(run)
+            if run.original_fire_time is not None:
+                self.reruns.append(run)
+                if not _concerns_job(run, last_planned):
+                    self.backfilled.append(run)
+                    continue
+            if state is _SUCCEEDED or state is _FAILED:
+                results.append(run)
+            elif run.reason is not Reason.MISFIRE or run.job_id not in running:
+                self._add_without_result(run)
+
+    def _add_without_result(self, run: Execution) -> None:
+        if run.reason is Reason.PURGED:
+            self.purged[run.job_id] = run
+        elif is_miss(run):
+            self.missed[run.job_id] = run
+            self.lost.append(run)
+        elif needs_deadline(run):
+            self.lost.append(run)
+        elif run.parent_wait is not None:
+            self.waited.append(run)
+
+
+def _concerns_job(run: Execution, last_planned: LastPlanned) -> bool:
+    """Whether a result counts for its job's health and incident.
+
+    Of a backfill's results, only a success for the latest scheduled period does, like a retry.
+    """
+    if run.trigger is not TriggerKind.BACKFILL:
+        return True
+    if run.state is not State.SUCCEEDED:
+        return False
+    latest = last_planned(run.job_id, run.finished_at or run.due)
+    return latest is not None and run.logical_time >= latest
+
+
+class Streaks:
+    """What a batch of results does to each job's consecutive failures.
+
+    A success counts only if it is for the job's latest failed period or a later one.
+    """
+
+    def __init__(self, results: Sequence[Execution], failed_periods: dict[str, Millis]) -> None:
+        self.last: dict[str, Execution] = {}
+        self.failures: dict[str, int] = {}
+        self.failing_since: dict[str, Millis] = {}
+        self.reset_by: dict[str, Execution] = {}
+        """Successes between two failures."""
+        self.transient: list[Signal] = []
+        """Failures that a success in the same batch has ended."""
+        last, failures = self.last, self.failures
+        for result in results:
+            job_id = result.job_id
+            if result.state is _FAILED:
+                self._add_failure(result)
+                failed_periods[job_id] = max(result.logical_time, failed_periods.get(job_id, 0))
+                continue
+            if job_id in failed_periods:
+                if result.logical_time < failed_periods[job_id]:
+                    continue
+                del failed_periods[job_id]
+                if count := failures.pop(job_id, 0):
+                    since = self.failing_since[job_id]
+                    self.transient.append(failure_signal(last[job_id], count=count, since=since))
+            last[job_id] = result
+
+    def _add_failure(self, result: Execution) -> None:
+        job_id = result.job_id
+        if job_id not in self.failures:
+            self.failing_since[job_id] = result.finished_at or 0
+            if job_id in self.last:
+                self.reset_by[job_id] = self.last[job_id]
+        self.last[job_id] = result
+        self.failures[job_id] = self.failures.get(job_id, 0) + 1

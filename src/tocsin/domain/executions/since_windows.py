@@ -1,0 +1,78 @@
+"""Windows: the time from ``{{ since }}`` to ``{{ fire_time }}`` that a run is to process.
+
+A job stores the instant up to which its successful runs have *covered* all time. A run's window
+begins there, so a run that fails or never starts leaves its time to the next one.
+"""
+
+from contextlib import suppress
+
+from msgspec.structs import replace
+
+from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
+from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.schedule import Schedule
+
+_LONGEST_PERIOD: Millis = 4_000 * DAY
+
+
+def bind_context(execution: Execution, job: Job, covered_until: Millis | None) -> Execution:
+    """Fix the parameters and the window of an execution that is about to make an attempt.
+
+    ``covered_until`` is ``None`` if the job does not use ``{{ since }}``. Values that the execution
+    has already are kept.
+    """
+    context, declared = execution.context or NO_CONTEXT, job.spec.params
+    params = with_defaults(declared, context.params)
+    differs = execution.input is not None or params != with_defaults(declared, None)
+    since = context.since
+    if since is None and covered_until is not None:
+        if differs and execution.trigger is TriggerKind.BACKFILL:
+            covered_until = execution.logical_time  # Or each run would repeat the earlier ones.
+        since = _window_start(execution, job.spec.schedule, covered_until)
+    # A scheduled run differs only if a default was edited between its attempts.
+    partial = differs and execution.trigger is not TriggerKind.SCHEDULE
+    bound = update_context(context, params=params or None, since=since, partial=partial)
+    return execution if bound == execution.context else replace(execution, context=bound)
+
+
+def _window_start(execution: Execution, schedule: Schedule, covered_until: Millis) -> Millis:
+    end = execution.logical_time
+    if covered_until < end:
+        return covered_until
+    # All is covered. Only someone who asked for this past period wants it processed again.
+    return end if execution.original_fire_time is None else period_start(schedule, end)
+
+
+def first_window_start(job: Job) -> Millis:
+    """Return the last scheduled time up to a job's creation, which is where a backfill ends."""
+    found = _time_before(job.spec.schedule, job.created_at + 1)
+    return job.created_at if found is None else found
+
+
+def period_start(schedule: Schedule, end: Millis) -> Millis:
+    """Return the scheduled time before an instant; without one, an interval or a day before it."""
+    if schedule.interval is not None and end <= schedule.anchor:
+        return max(0, end - schedule.interval)
+    found = _time_before(replace(schedule, starts_at=None), end)
+    return max(0, end - DAY) if found is None else found
+
+
+def _time_before(schedule: Schedule, end: Millis) -> Millis | None:
+    span = SECOND
+    with suppress(ValueError):  # A time zone that this node does not know must not stop its claims.
+        while span < _LONGEST_PERIOD:
+            span *= 4
+            if earlier := schedule.between(max(0, end - span), end):
+                return earlier[-1]
+    return None
+
+
+def covered_window(execution: Execution) -> tuple[Millis, Millis] | None:
+    """Return the window that a finished execution has processed for its whole job, if any."""
+    context = execution.context or NO_CONTEXT
+    if execution.state is not State.SUCCEEDED or context.since is None or context.partial:
+        return None
+    return context.since, execution.logical_time

@@ -1,0 +1,255 @@
+"""JSON encoding of job definitions and attempts. Decoding does not validate."""
+
+import json
+from collections.abc import Callable, Mapping, Sequence
+from enum import Enum
+from functools import lru_cache
+from operator import attrgetter, methodcaller
+from typing import Any, Generic, NamedTuple, TypeVar, get_args, get_origin
+
+import orjson
+from msgspec.structs import asdict, fields
+
+from tocsin.domain.alerts.incident import Link
+from tocsin.domain.calls.status_codes import StatusCodeSet
+from tocsin.domain.dependencies.model import Parent, parent_from_json
+from tocsin.domain.duration import Duration, format_duration, parse_duration
+from tocsin.domain.executions.model import (
+    Attempt,
+    ErrorKind,
+    RedirectStep,
+    ResponseExcerpt,
+    Timings,
+)
+from tocsin.domain.instant import format_instant, parse_instant
+from tocsin.domain.jobs.model import JobSpec, Json
+from tocsin.domain.jobs.parameters import Parameter, parameters_from_json, parameters_to_json
+from tocsin.domain.schedule import Schedule, schedule_from_json
+from tocsin.domain.schedule.kinds import OnDemand
+from tocsin.domain.targets.base import Target
+from tocsin.domain.targets.registry import target_class
+from tocsin.domain.value import Value
+
+T = TypeVar("T")
+S = TypeVar("S", bound=Value)
+
+
+def json_text(value: Any) -> str:
+    """Serialize a value to JSON text that every database can store.
+
+    Falls back to the standard library for integers beyond 64 bits and lone surrogates, which are
+    legal JSON but which orjson rejects.
+    """
+    try:
+        return orjson.dumps(value).decode()
+    except TypeError:
+        return json.dumps(value, separators=(",", ":"))
+
+
+class _Codec(NamedTuple, Generic[T]):
+    encode: Callable[[T], Any]
+    decode: Callable[[Any], T]
+
+
+def _with_decode_cache(codec: _Codec[T]) -> _Codec[T]:
+    """Cache a codec's decoded values, so that jobs with equal policies share one object."""
+    decode = lru_cache(maxsize=1_024)(lambda text: codec.decode(orjson.loads(text)))
+    return _Codec(codec.encode, lambda data: decode(orjson.dumps(data)))
+
+
+_CODECS: dict[object, _Codec[Any] | None] = {
+    **dict.fromkeys((str, int, float, bool, Mapping)),
+    tuple: _Codec(list, tuple),
+    tuple[Link, ...]: _Codec(
+        lambda links: [{"title": link.title, "url": link.url} for link in links],
+        lambda data: tuple(Link(title=link["title"], url=link["url"]) for link in data),
+    ),
+    Mapping[str, Parameter]: _Codec(parameters_to_json, parameters_from_json),
+    tuple[Parent, ...]: _Codec(
+        lambda parents: [one.to_json() for one in parents],
+        lambda data: tuple(map(parent_from_json, data)),
+    ),
+    Duration: _Codec(format_duration, parse_duration),
+    StatusCodeSet: _with_decode_cache(_Codec(lambda rule: list(rule.tokens), StatusCodeSet)),
+    Schedule: _Codec(Schedule.to_json, schedule_from_json),
+    Target: _Codec(methodcaller("to_json"), lambda data: target_class(data).from_json(data)),
+}
+"""Codecs by field type; ``None`` for types that are already JSON."""
+
+
+def _nullable_codec(convert: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    return lambda value: None if value is None else convert(value)
+
+
+def _field_codec(hint: Any) -> _Codec[Any] | None:
+    for key in (hint, get_origin(hint)):
+        if key in _CODECS:
+            return _CODECS[key]
+    if type(None) in get_args(hint):
+        codec = _field_codec(get_args(hint)[0])
+        return codec and _Codec(_nullable_codec(codec.encode), _nullable_codec(codec.decode))
+    if issubclass(hint, Enum):
+        return _Codec(attrgetter("_value_"), {member.value: member for member in hint}.__getitem__)
+    return _with_decode_cache(_Codec(*struct_codec(hint)))
+
+
+def struct_codec(
+    cls: type[S], *, optional: Sequence[str] = ()
+) -> tuple[Callable[[S], dict[str, Any]], Callable[[Mapping[str, Any]], S]]:
+    """Derive a JSON encoder and decoder from a struct's fields.
+
+    In decoding, a missing field gets its default, and a field of a newer version is ignored.
+    The ``optional`` fields are omitted while they are empty.
+    """
+    codecs = {field.name: _field_codec(field.type) for field in fields(cls)}
+    names = frozenset(codecs)
+    converted = [(name, *codec) for name, codec in codecs.items() if codec]
+
+    def encode(value: S) -> dict[str, Any]:
+        data = asdict(value)
+        for name, convert, _ in converted:
+            data[name] = convert(data[name])
+        for name in optional:
+            if not data[name]:
+                del data[name]
+        return data
+
+    def decode(data: Mapping[str, Any]) -> S:
+        values = {**data}
+        for name, _, convert in converted:
+            if name in values:
+                values[name] = convert(values[name])
+        if not names.issuperset(values):
+            values = {name: values[name] for name in names.intersection(values)}
+        return cls(**values)
+
+    return encode, decode
+
+
+# Fields added after 0.1.0 are optional, so that existing jobs keep their stored text.
+_encode_spec, _decode_spec = struct_codec(
+    JobSpec,
+    optional=(
+        "pool",
+        "owner",
+        "links",
+        "notify_output",
+        "after",
+        "wait",
+        "params",
+        "retention",
+        "success_retention",
+        "managed_by",
+    ),
+)
+
+
+INHERITED_SCHEDULE = "inherited_schedule"
+
+STORED_ONLY = ("paused_in_file", "retired_at")
+"""Fields that are stored with a definition, but that no request sets."""
+
+
+def spec_to_json(spec: JobSpec) -> dict[str, Any]:
+    """Encode a job definition. An inherited schedule is kept apart, so edits do not adopt it."""
+    data = _encode_spec(spec)
+    for name in STORED_ONLY:
+        del data[name]
+    if data.pop("inherits_schedule"):
+        data[INHERITED_SCHEDULE] = data["schedule"]
+        data["schedule"] = Schedule(kind=OnDemand(), timezone=spec.schedule.timezone).to_json()
+    return data
+
+
+def spec_from_json(data: Mapping[str, Any]) -> JobSpec:
+    """Decode the output of ``spec_to_json``."""
+    if INHERITED_SCHEDULE in data:
+        data = {**data, "schedule": data[INHERITED_SCHEDULE], "inherits_schedule": True}
+    return _decode_spec(data)
+
+
+def spec_text(spec: JobSpec) -> str:
+    """Serialize a job definition to the JSON text that is stored."""
+    data = spec_to_json(spec)
+    data.update((name, value) for name in STORED_ONLY if (value := getattr(spec, name)))
+    if spec.schedule.days is not None:
+        key = INHERITED_SCHEDULE if spec.inherits_schedule else "schedule"
+        data[key] = spec.schedule.to_stored_json()
+    return json_text(data)
+
+
+def attempts_to_json(attempts: Sequence[Attempt]) -> list[Json]:
+    """Encode attempts as JSON."""
+    return list(map(_attempt_to_json, attempts))
+
+
+_started_at = lru_cache(maxsize=64)(format_instant)
+"""Formats start times with a cache, because many attempts start at the same instant."""
+
+
+def _attempt_to_json(attempt: Attempt) -> Json:
+    timings, response = attempt.timings, attempt.response
+    encoded: dict[str, Any] = {
+        "number": attempt.number,
+        "started_at": _started_at(attempt.started_at),
+        "duration_ms": attempt.duration_ms,
+        "http_status": attempt.http_status,
+        "error_kind": attempt.error_kind,
+        "error": attempt.error,
+        "node": attempt.node,
+        "timings": None
+        if timings is None
+        else {
+            "dns_ms": timings.dns_ms,
+            "connect_ms": timings.connect_ms,
+            "tls_ms": timings.tls_ms,
+            "first_byte_ms": timings.first_byte_ms,
+            "total_ms": timings.total_ms,
+        },
+        "response": None
+        if response is None
+        else {"excerpt": response.excerpt, "truncated": response.truncated},
+    }
+    # Omitted without a proxy: it takes space, and older nodes cannot read it.
+    if timings is not None and timings.proxy_ms is not None:
+        encoded["timings"]["proxy_ms"] = timings.proxy_ms
+    if attempt.send_delay_ms:
+        encoded["send_delay_ms"] = attempt.send_delay_ms
+    if attempt.steps:
+        encoded["steps"] = [
+            {"method": step.method, "url": step.url, "status": step.status}
+            for step in attempt.steps
+        ]
+    if attempt.details:
+        encoded["details"] = attempt.details
+    if not attempt.started:
+        encoded["started"] = False
+    if attempt.holds_pool_until:
+        encoded["holds_pool_until"] = attempt.holds_pool_until
+    return encoded
+
+
+def attempts_from_json(data: Sequence[Mapping[str, Any]]) -> tuple[Attempt, ...]:
+    """Decode attempts from the output of ``attempts_to_json``."""
+    return tuple(
+        Attempt(
+            number=item["number"],
+            started_at=parse_instant(item["started_at"]),
+            duration_ms=item["duration_ms"],
+            send_delay_ms=item.get("send_delay_ms", 0),
+            http_status=item["http_status"],
+            error_kind=None if item["error_kind"] is None else ErrorKind.decode(item["error_kind"]),
+            error=item["error"],
+            node=item["node"],
+            timings=None if item["timings"] is None else Timings(**item["timings"]),
+            response=None if item["response"] is None else ResponseExcerpt(**item["response"]),
+            details=item.get("details"),
+            started=item.get("started", True),
+            holds_pool_until=item.get("holds_pool_until"),
+            steps=tuple(
+                RedirectStep(method=step["method"], url=step["url"], status=step["status"])
+                for step in item.get("steps", ())
+            ),
+        )
+        for item in data
+    )

@@ -1,0 +1,186 @@
+"""The job model: a target, a schedule, and retry, misfire and overlap policies."""
+
+import json
+from collections.abc import Mapping
+from enum import StrEnum
+
+from msgspec import field
+from msgspec.structs import replace
+
+from tocsin.domain.alerts.incident import Link
+from tocsin.domain.calls.status_codes import StatusCodeSet
+from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.duration import Duration
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.parameters import Parameter
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.targets.base import Target, lane_for_key
+from tocsin.domain.value import Json as Json  # noqa: PLC0414  # re-exported
+from tocsin.domain.value import Value
+
+
+class JobStatus(StrEnum):
+    """The status of a job. Only an active job has fire times."""
+
+    ACTIVE = "active"
+    PAUSED = "paused"
+    COMPLETED = "completed"
+    CANCELLED = "cancelled"
+    DELETED = "deleted"
+    RETIRED = "retired"
+    """Its runner's file no longer schedules it. It keeps its pause, in case that changes."""
+
+
+class MisfirePolicy(StrEnum):
+    """How to handle fire times that are overdue by more than the grace period."""
+
+    LATEST = "latest"
+    ALL = "all"
+    SKIP = "skip"
+
+
+class Overlap(StrEnum):
+    """How to handle a fire time that arrives while the job's previous execution is unfinished."""
+
+    ALLOW = "allow"
+    SKIP = "skip"
+    QUEUE = "queue"
+    REPLACE = "replace"
+
+
+class DeliveryMode(StrEnum):
+    """Whether an attempt with an unknown outcome is retried."""
+
+    AT_LEAST_ONCE = "at_least_once"
+    AT_MOST_ONCE = "at_most_once"
+
+
+# Aliases for speed: see domain/value.py.
+_ALLOW = Overlap.ALLOW
+_AT_MOST_ONCE = DeliveryMode.AT_MOST_ONCE
+
+
+class Misfire(Value, frozen=True, kw_only=True):
+    """How a job handles missed fire times. The default grace is its interval, from 5 s to 1 min."""
+
+    policy: MisfirePolicy = MisfirePolicy.LATEST
+    grace: Duration | None = None
+    max: int = 100
+    """The maximum number of missed fire times (1 to 500) that policy ``all`` runs, newest kept."""
+
+
+class JobSpec(Value, frozen=True, kw_only=True, gc=False):
+    """A job's definition. The codec derives the stored JSON from these fields, in this order."""
+
+    schedule: Schedule
+    description: str = ""
+    target: Target
+    retry: RetryPolicy = field(default_factory=RetryPolicy)
+    misfire: Misfire = field(default_factory=Misfire)
+    overlap: Overlap = Overlap.ALLOW
+    delivery: DeliveryMode = DeliveryMode.AT_LEAST_ONCE
+    success: StatusCodeSet = field(default_factory=lambda: StatusCodeSet(("2xx",)))
+    tags: tuple[str, ...] = ()
+    metadata: Mapping[str, Json] = field(default_factory=dict)
+    pool: str | None = None
+    owner: str | None = None
+    links: tuple[Link, ...] = ()
+    notify_output: tuple[str, ...] = ()
+    """The channels that receive the output of each run that has any."""
+    retention: Duration | None = None
+    success_retention: Duration | None = None
+    """How long its executions, and its successes, are kept; ``None`` for the server's setting."""
+    params: Mapping[str, Parameter] = field(default_factory=dict)
+    after: tuple[Parent, ...] = ()
+    """The jobs and monitors that each scheduled run waits for."""
+    wait: Duration | None = None
+    """How long it waits; ``None``: until the next fire time."""
+    inherits_schedule: bool = False
+    """Whether ``schedule`` is a copy of the first parent's, which the store keeps up to date."""
+    managed_by: str | None = None
+    """The runner whose file defines the job."""
+    paused_in_file: bool = False
+    """The last value of ``paused`` in that file. Only a change of it pauses or resumes the job."""
+    retired_at: Millis | None = None
+    """When a retired job left that file."""
+
+    @property
+    def claim_when_due(self) -> bool:
+        """Whether executions may be claimed only when they can start, instead of in advance.
+
+        True if the job restricts overlap, uses at-most-once delivery, or has a pool or parents.
+        """
+        return (
+            self.overlap is not _ALLOW
+            or self.delivery is _AT_MOST_ONCE
+            or self.pool is not None
+            or bool(self.after)
+        )
+
+    @property
+    def execution_overlap(self) -> Overlap:
+        """The overlap policy for whole executions, which leaves out one that applies per worker."""
+        return _ALLOW if self.target.overlaps_per_worker else self.overlap
+
+    @property
+    def lane(self) -> int:
+        """The id of the concurrency group (lane) of the job's target; the same on every node."""
+        key = self.target.concurrency_key
+        return 0 if key is None else lane_for_key(key)
+
+
+def same_spec(one: JobSpec, other: JobSpec) -> bool:
+    """Whether two job definitions are equal, treating 1, 1.0 and true as different values."""
+    return (
+        one == other
+        and same_json(one.metadata, other.metadata)
+        and same_json(one.target.to_json(), other.target.to_json())
+    )
+
+
+def same_json(one: object, other: object) -> bool:
+    """Whether two values are equal as JSON, in which 1, 1.0 and true all differ."""
+    if one != other or type(one) is not type(other):
+        return False
+    return not one or json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True)
+
+
+class Job(Value, frozen=True, kw_only=True, gc=False):
+    """A stored job: its definition, name, status and version."""
+
+    id: str
+    namespace: str = "default"
+    name: str
+    spec: JobSpec
+    status: JobStatus
+    version: int
+    """Incremented by each change of definition or status, except completion by the last fire."""
+    created_at: Millis
+    updated_at: Millis
+    paused_version: int | None = None
+    """The version at which the current pause began; runs that were requested since then may run."""
+    paused_at: Millis | None = None
+    """When the current pause began, if the node that paused the job recorded it."""
+    paused_until: Millis | None = None
+    """When the current pause ends; ``None`` if it lasts until the job is resumed."""
+    skipped_fire_at: Millis | None = None
+    """The last fire time that a user chose to skip. It may have passed."""
+
+    @property
+    def is_paused(self) -> bool:
+        """Whether the job is paused, or was when it was retired."""
+        if self.status is JobStatus.RETIRED:
+            return self.paused_version is not None
+        return self.status is JobStatus.PAUSED
+
+
+_COMPLETED = JobStatus.COMPLETED
+
+
+def mark_completed(job: Job) -> Job:
+    """Return the job marked as completed.
+
+    Completion is derived, not stored. The version stays, so ``If-Match`` works after the last fire.
+    """
+    return replace(job, status=_COMPLETED)

@@ -1,0 +1,1 @@
+"""Pools, which limit concurrency and rate."""

@@ -1,0 +1,1 @@
+"""What all kinds of named resources share."""

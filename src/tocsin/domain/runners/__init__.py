@@ -1,0 +1,1 @@
+"""Runners and the runs that they take."""

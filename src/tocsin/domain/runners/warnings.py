@@ -1,0 +1,53 @@
+"""Why no registered runner can run a job. That is no error, since jobs may precede their hosts."""
+
+from collections.abc import Sequence
+from difflib import get_close_matches
+
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.runners.model import Runner
+from tocsin.domain.targets.command import CommandTarget
+
+_NAMED_RUNNERS = 3
+
+
+def wanted_command(job: Job) -> CommandTarget | None:
+    """Return a job's target if it is a command that may still be run."""
+    target = job.spec.target
+    has_ended = job.status in {JobStatus.CANCELLED, JobStatus.DELETED}
+    return target if isinstance(target, CommandTarget) and not has_ended else None
+
+
+def describe_retirement(job: Job) -> str:
+    """Say why a retired job does not run, and what to do about it."""
+    return (
+        f"{job.name} is retired, because the files of the runner {job.spec.managed_by} no longer "
+        "schedule it; restore its command there, or delete the job"
+    )
+
+
+def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
+    """Say which label or command the runners lack, if they cannot run a target."""
+    matching = [one for one in registered if one.has_labels(target.runner)]
+    if not matching:
+        known = {label for one in registered for label in (one.name, *one.labels)}
+        unknown = next((one for one in target.runner if one not in known), None)
+        if unknown is None:
+            return f"no runner has all of the labels {', '.join(target.runner)}"
+        hint = _suggest(unknown, known) or "; see 'tocsin runners list'"
+        return f"no runner has the name or label {unknown}{hint}"
+    # The commands of a runner that has never connected are unknown.
+    lacking = [one for one in matching if one.last_seen_at is not None and not one.allows(target)]
+    if not lacking or (len(lacking) < len(matching) and not target.all_runners):
+        return None
+    names = ", ".join(one.name for one in lacking[:_NAMED_RUNNERS])
+    if (more := len(lacking) - _NAMED_RUNNERS) > 0:
+        names += f" and {more} more"
+    if target.shell is not None:
+        return f"shell text needs 'tocsin runner --allow-any-command' on {names}"
+    commands = {command for one in lacking for command in one.host.commands}
+    hint = _suggest(target.command, commands)
+    return f"the runner's file on {names} has no command {target.command}{hint}"
+
+
+def _suggest(word: str, known: set[str]) -> str:
+    return "".join(f"; did you mean {one}?" for one in get_close_matches(word, sorted(known), n=1))

@@ -1,0 +1,1 @@
+"""Secrets, and keeping their values private."""
