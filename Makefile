@@ -38,7 +38,7 @@ run: $(INSTALLED)  ## Start Tocsin with demonstration jobs, on data/tocsin.db
 	@$(BIN)/python tools/ui.py build || echo "Continuing without the web UI; the API still works."
 	$(BIN)/tocsin serve --demo --database sqlite:///data/tocsin.db $(ARGS)
 
-QUICK := $(wildcard $(addprefix tests/unit/test_,schedule_* monitor_* alert_outbox.py codec.py engine_dispatch.py deliver.py)) \
+QUICK := $(addprefix tests/unit/,domain/schedule domain/monitors domain/alerts domain/jobs engine/test_dispatch.py delivery/test_deliver.py) \
 	$(addprefix tests/api/test_,create.py put_patch.py job_fields.py executions.py monitors.py channels.py)
 quick: $(SYNCED)  ## Run the core tests, in under two minutes
 	$(BIN)/pytest --quiet --numprocesses 2 $(QUICK) $(ARGS)

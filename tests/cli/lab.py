@@ -13,7 +13,7 @@ import pytest
 
 from tests.support.process import WAIT_TIMEOUT, clean_environment, tocsin_command
 from tests.support.single_file import single_file
-from tests.unit.fake_api import FakeApi
+from tests.unit.cli.fake_api import FakeApi
 
 REPORTS = "/monitors/nightly/reports"
 PROGRAMS = ("installed", pytest.param("single-file", marks=pytest.mark.needs("python39")))

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.fake_api import api_fixture
+from tests.unit.cli.fake_api import api_fixture
 from tocsin.cli.main import run
 
 api = api_fixture

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from tests.cli.lab import Lab
 from tests.support.scale import examples
-from tests.unit.fake_api import FakeApi, api_fixture
+from tests.unit.cli.fake_api import FakeApi, api_fixture
 from tocsin.importers.discovery.rewrite import MAX_COMMAND_LENGTH, is_simple_command, wrap_command
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.names import NameAllocator, name_from_command

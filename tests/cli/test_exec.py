@@ -16,7 +16,7 @@ import trustme
 
 from tests.cli.lab import PROGRAMS, REPORTS, Lab
 from tests.support.process import WAIT_TIMEOUT, wait_until
-from tests.unit.fake_api import Answer, FakeApi, api_fixture, nowhere_fixture, problem
+from tests.unit.cli.fake_api import Answer, FakeApi, api_fixture, nowhere_fixture, problem
 from tocsin.standalone.exec.spool import MAX_AGE, MAX_REPORTS, Spool
 from tocsin.standalone.exec.wrapper import parse_args
 

@@ -10,7 +10,7 @@ import pytest
 
 from tests.cli.lab import PROGRAMS, REPORTS, Lab, background_senders, ending_senders
 from tests.support.process import WAIT_TIMEOUT, now_ms, wait_until
-from tests.unit.fake_api import Answer, api_fixture, problem
+from tests.unit.cli.fake_api import Answer, api_fixture, problem
 from tocsin.standalone.exec import background
 from tocsin.standalone.exec.send import ReportClient
 from tocsin.standalone.exec.spool import Spool

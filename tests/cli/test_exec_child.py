@@ -10,7 +10,7 @@ import pytest
 
 from tests.cli.lab import PROGRAMS, Lab, make_fifo, python
 from tests.support.process import wait_until
-from tests.unit.fake_api import FakeApi, api_fixture
+from tests.unit.cli.fake_api import FakeApi, api_fixture
 
 api = api_fixture
 

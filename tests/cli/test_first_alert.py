@@ -8,7 +8,7 @@ from typing import get_type_hints
 import pytest
 
 from tests.support.process import wait_until
-from tests.unit.fake_api import serving_fake
+from tests.unit.cli.fake_api import serving_fake
 from tocsin.channels.registry import all_kinds
 from tocsin.cli.remote import short_ids
 from tocsin.services.alerts.schemas import ChannelIn, RuleIn, SilenceIn

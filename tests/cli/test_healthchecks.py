@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from tests.support.build import NOW
-from tests.unit.fake_api import Answer, Asked, FakeApi, api_fixture
+from tests.unit.cli.fake_api import Answer, Asked, FakeApi, api_fixture
 from tocsin.cli.monitors.healthchecks import KEY_VARIABLE
 from tocsin.importers.formats.healthchecks_checks import convert_check
 

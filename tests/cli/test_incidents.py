@@ -5,7 +5,7 @@ import json
 import pytest
 
 from tests.support.process import wait_until
-from tests.unit.fake_api import serving_fake
+from tests.unit.cli.fake_api import serving_fake
 from tocsin.domain.instant import HOUR, parse_instant
 
 FAILING = """\

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from rich.cells import cell_len
 
-from tests.unit.fake_api import Answer, FakeApi, api_fixture, problem
+from tests.unit.cli.fake_api import Answer, FakeApi, api_fixture, problem
 from tocsin.cli.main import run
 
 api = api_fixture

@@ -1,6 +1,6 @@
 """Signals, incidents and the outbox, on each store.
 
-What follows from which signal is tested in ``tests/unit/test_alert_*.py``.
+What follows from which signal is tested in ``tests/unit/domain/alerts``.
 """
 
 from tests.conformance.rows import sql

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from tests.unit.deploy_files import DEPLOY, nodes
+from tests.deploy.deploy_files import DEPLOY, nodes
 from tocsin.cli.host.catalogue import settings_catalogue
 
 pytestmark = pytest.mark.needs("docker-compose")

@@ -9,9 +9,9 @@ from pathlib import Path
 import pytest
 import trustme
 
+from tests.deploy.deploy_files import DEPLOY, instruction, read
 from tests.support.process import Tocsin, clean_environment, free_port, tocsin_command, wait_until
 from tests.support.scale import sampled
-from tests.unit.deploy_files import DEPLOY, instruction, read
 
 pytestmark = pytest.mark.needs("linux", "user-namespaces")
 

@@ -25,7 +25,7 @@ BLOCKS = {
     ("", r"acl "): "run by tests/chaos/test_proxy.py",
     ("text", r" *Tocsin starts the work"): "diagram",
     ("json", r'\{\s*"type": "(urn:tocsin:problem:|incident\.)'): "output",
-    ("text", r'\{"(every|cron)": .*\n\d{4}-'): "computed by test_schedule_docs.py",
+    ("text", r'\{"(every|cron)": .*\n\d{4}-'): "computed by test_schedules.py",
     ("sql", r"CREATE ROLE "): "PostgreSQL administration",
     ("sql", r"BEGIN;\nINSERT INTO received "): "for the receiver's database",
     ("ini", r"OTEL_"): "needs a collector; see tests/chaos/test_tracing.py",

@@ -4,9 +4,9 @@ import asyncio
 from collections.abc import Sequence
 
 import pytest
+
 from tests.support.build import NO_LIMITS, job, new_job
 from tests.support.stores import InMemory
-
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
 from tocsin.group_commit import GroupCommit
 from tocsin.services.jobs.creation import MAX_JOBS_PER_COMMIT, make_job_writer

@@ -60,7 +60,7 @@ class Rival(Value, frozen=True, kw_only=True):
 
 
 class Instances(Value, frozen=True, kw_only=True):
-    """The processes that have polled with one key; see ``runner_instances``."""
+    """The processes that have polled with one key; see ``instances``."""
 
     key_hash: str = ""
     holder: str = ""

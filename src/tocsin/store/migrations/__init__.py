@@ -2,7 +2,7 @@
 
 ``versions/`` holds one file per migration, for both SQLite and PostgreSQL. ``REVISIONS`` lists the
 revision ids, so that startup can detect an up-to-date schema without loading Alembic. Tests check
-that the list matches the files, and that the migrations produce ``tables.metadata``. A new SQLite
+that the list matches the files, and that the migrations produce ``sql.all_tables``. A new SQLite
 file is created from that metadata, so a migration must not add rows to an empty database.
 """
 

@@ -1,12 +1,6 @@
-"""The SQL store for both dialects: one class for each protocol of ``store.port``.
+"""The SQL store for both dialects, with a folder for each subject.
 
-- ``store``: the combined class
-- ``jobs``: uses new_jobs, job_batches, job_views, job_list, requests, rewind
-- ``executions``: uses execution_list, execution_buckets, live
-- ``claims``: uses claim, results, claimed_rows, outcomes
-- ``access``: uses audit
-- ``maintenance``: uses history, success_gaps, stats, counters
-- ``base``: the base class and transaction decorators
-- ``statements``: the interface for dialect-specific per-fire and bulk statements
-- ``job_cache``: definitions, decoded once per version
+In a folder, ``store`` implements the subject's protocol of ``store.port``, ``tables`` defines its
+tables, and ``rows`` converts them. ``common`` has the transaction and the order of its locks.
+``executions.finished_runs`` lists everything that follows from a finished run.
 """

@@ -1,4 +1,4 @@
-"""A write transaction, with the work that ``outcomes.finish_transaction`` does before the commit.
+"""A write transaction, with the work that ``finish_transaction`` does before the commit.
 
 A function that takes a ``Transaction`` may cause alerts or affect other jobs. One that takes only a
 ``Connection`` cannot.

@@ -1,6 +1,6 @@
 """The tables of dependencies.
 
-They are written only under the lock of ``dependency_work``.
+They are written only under the lock of ``work``.
 """
 
 from sqlalchemy import BigInteger, Boolean, Column, Index, SmallInteger, Table, Text

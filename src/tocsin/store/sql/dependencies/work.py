@@ -1,4 +1,4 @@
-"""What a transaction has done that concerns dependencies. ``dependencies`` acts on it at the end.
+"""What a transaction has done that concerns dependencies. ``store`` acts on it at the end.
 
 A transaction that concerns none notes nothing, and so takes no lock and runs no statement.
 """

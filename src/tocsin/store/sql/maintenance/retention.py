@@ -1,7 +1,7 @@
 """Deletion of expired history in bounded batches.
 
 The server's retention walks the executions by id, which sorts by fire time, and stores its
-position. So it reads each row once, however many it has to leave. ``job_history.py`` deals with
+position. So it reads each row once, however many it has to leave. ``job_retention`` deals with
 those later.
 """
 

@@ -1,0 +1,78 @@
+"""The systemd unit is valid, matches the program, and gives it time to stop."""
+
+import configparser
+import socket
+import subprocess
+import sys
+import uuid
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from tests.support.process import WAIT_TIMEOUT, Tocsin
+from tocsin.cli.host.catalogue import settings_catalogue
+from tocsin.node.settings import Settings
+
+UNIT = Path(__file__).parents[2] / "deploy/systemd/tocsin.service"
+
+LAST_RESULTS_AND_REQUESTS_MS = 10_000
+"""What a node takes after its calls under way, at most; see docs/operations/deployment.md."""
+
+
+@pytest.fixture
+def service() -> configparser.SectionProxy:
+    parser = configparser.ConfigParser(interpolation=None, strict=False)
+    parser.optionxform = str  # type: ignore[assignment,method-assign]
+    parser.read(UNIT, encoding="utf-8")
+    return parser["Service"]
+
+
+@pytest.mark.needs("linux", "systemd-analyze")
+def test_systemd_finds_no_mistake_in_the_unit(tmp_path: Path) -> None:
+    # It looks for the program too, which is not installed here.
+    text = UNIT.read_text(encoding="utf-8").replace("/opt/tocsin/bin/tocsin", sys.executable)
+    unit = tmp_path / UNIT.name
+    unit.write_text(text)
+    command = ["systemd-analyze", "verify", "--man=no", str(unit)]
+    found = subprocess.run(command, capture_output=True, text=True, check=False)
+    assert (found.returncode, found.stderr) == (0, "")
+
+
+def test_a_stopping_node_is_given_its_shutdown_grace(service: configparser.SectionProxy) -> None:
+    given = int(service["TimeoutStopSec"]) * 1_000
+    assert given > Settings.model_validate({}).shutdown_grace + LAST_RESULTS_AND_REQUESTS_MS
+
+
+def test_the_database_is_in_the_folder_that_systemd_makes(
+    service: configparser.SectionProxy,
+) -> None:
+    name, _, value = service["Environment"].partition("=")
+    assert name in {setting.variable for setting in settings_catalogue()}
+    database = Settings(database=value.replace("%S", "/var/lib")).database
+    assert database == f"sqlite:////var/lib/{service['StateDirectory']}/tocsin.db"
+
+
+def test_invalid_settings_cause_no_restart(
+    service: configparser.SectionProxy, tmp_path: Path
+) -> None:
+    program = Path(sys.executable).parent / "tocsin"
+    ended = subprocess.run(
+        [program, "serve"],
+        env={"TOCSIN_PORT": "http"},
+        cwd=tmp_path,
+        capture_output=True,
+        check=False,
+    )
+    assert str(ended.returncode) == service["RestartPreventExitStatus"]
+
+
+@pytest.mark.needs("linux")
+def test_node_sends_the_readiness_message_that_the_unit_waits_for(tmp_path: Path) -> None:
+    name = f"tocsin-test-{uuid.uuid4()}"
+    node = Tocsin(tmp_path, env={"NOTIFY_SOCKET": f"@{name}"})
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager, closing(node):
+        manager.bind(f"\0{name}")
+        manager.settimeout(WAIT_TIMEOUT)
+        node.start(ready=False)
+        assert manager.recv(100) == b"READY=1"

@@ -1,0 +1,79 @@
+"""How edits, pauses and clock changes affect a monitor."""
+
+from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
+from tests.support.monitors import Watching
+from tocsin.domain.alerts.signal import SignalKind
+from tocsin.domain.monitors.model import Health
+
+NIGHTLY = cron("0 2 * * *")
+DUE = NOW + 2 * HOUR
+
+
+def test_a_paused_monitor_ignores_reports_and_misses_nothing() -> None:
+    one = Watching(NIGHTLY).fail(NOW).pause(NOW + HOUR)
+    assert (one.health, one.signs) == (Health.PAUSED, [SignalKind.DOWN, SignalKind.SET_ASIDE])
+    assert one.look(DUE + 9 * DAY).fail(DUE + 9 * DAY).health is Health.PAUSED
+
+
+def test_a_pause_may_end_by_itself() -> None:
+    one = Watching(NIGHTLY).succeed(NOW).pause(NOW, until=DUE + DAY - HOUR)
+    one.look(DUE + DAY - HOUR)
+    assert (one.health, one.state.due_at) == (Health.UNKNOWN, DUE + DAY)
+    assert one.look(DUE + DAY + HOUR).health is Health.DOWN
+
+
+def test_a_resumed_monitor_is_unknown_until_it_reports() -> None:
+    one = Watching(every(HOUR)).succeed(NOW).pause(NOW).resume(NOW + DAY)
+    assert (one.health, one.state.due_at, one.signs) == (Health.UNKNOWN, NOW + DAY + HOUR, [])
+    assert one.succeed(NOW + DAY + 1).health is Health.UP
+
+
+def test_a_schedule_that_is_corrected_after_a_miss_clears_the_miss() -> None:
+    one = (
+        Watching(NIGHTLY)
+        .succeed(NOW)
+        .look(DUE + HOUR)
+        .revise(DUE + HOUR, schedule=cron("0 9 * * *"))
+    )
+    assert (one.health, one.signs) == (Health.UNKNOWN, [SignalKind.DOWN, SignalKind.SET_ASIDE])
+    assert one.look(NOW + 10 * HOUR).health is Health.DOWN
+
+
+def test_a_schedule_that_is_corrected_before_the_first_report_alerts_again() -> None:
+    one = Watching(NIGHTLY).look(DUE + HOUR).revise(DUE + HOUR, schedule=cron("0 9 * * *"))
+    assert one.signs == [SignalKind.DOWN, SignalKind.SET_ASIDE]
+    assert one.look(NOW + 10 * HOUR).signs == [
+        SignalKind.DOWN,
+        SignalKind.SET_ASIDE,
+        SignalKind.DOWN,
+    ]
+
+
+def test_another_schedule_does_not_excuse_a_failure() -> None:
+    one = Watching(NIGHTLY).fail(DUE).revise(DUE + 1, schedule=cron("0 9 * * *"))
+    assert (one.health, one.signs) == (Health.DOWN, [SignalKind.DOWN])
+
+
+def test_another_description_changes_nothing_but_the_description() -> None:
+    one = Watching(NIGHTLY).succeed(NOW).look(DUE + HOUR)
+    before = one.state
+    assert one.revise(DUE + HOUR, description="Imports").state == before
+
+
+def test_a_clock_rewind_undoes_premature_state_changes() -> None:
+    one = Watching(NIGHTLY).succeed(NOW).look(NOW + 9 * DAY).set_back(NOW + HOUR)
+    assert (one.health, one.signs[-2:]) == (Health.UNKNOWN, [SignalKind.DOWN, SignalKind.SET_ASIDE])
+    assert one.state.due_at == DUE
+
+
+def test_a_report_counts_whatever_the_clock_said_before() -> None:
+    """Nobody need have noticed yet that it was set back."""
+    one = Watching(NIGHTLY).succeed(NOW + 9 * DAY).fail(DUE)
+    assert one.health is Health.DOWN
+
+
+def test_a_clock_rewind_clears_misses_below_the_threshold() -> None:
+    one = Watching(every(DAY), misses=3).succeed(NOW).look(NOW + 2 * DAY + HOUR)
+    assert one.state.misses == 2
+    assert one.set_back(NOW + MINUTE).state.due_at == NOW + DAY + MINUTE
+    assert one.state.misses == 0
