@@ -25,7 +25,7 @@ LIBRARY_TESTS = {
     "holidays, icalendar": "api/test_calendars.py",
     "hvac": "security/test_vault_client.py",
     "mako, pydantic, structlog": "chaos/test_footprint.py",
-    "opentelemetry": "unit/test_tracing_config.py",
+    "opentelemetry": "unit/telemetry/test_tracing_config.py",
     "psycopg": "postgres/test_arrays.py",
     "python-hcl2": "cli/test_import_terraform.py",
     "redis": "postgres/test_redis_sentinel.py",

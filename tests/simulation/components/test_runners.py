@@ -5,7 +5,7 @@ from asyncio import sleep
 import pytest
 
 from tests.simulation.components.installation import MINUTE, simulate
-from tests.simulation.components.runners import add_runner
+from tests.simulation.components.runners import Runner, add_runner
 from tocsin.cli.cluster import status
 from tocsin.domain.components import runners
 from tocsin.services.access.random_secrets import new_runner_key
