@@ -59,6 +59,7 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             f"it is not in use yet, run `tocsin runners drain {name}`.",
         )
     if runner.host.config_error:
+        names_file = runner.host.config_error.startswith("/")
         yield RUNNER_FILE_REJECTED.problem(
             name,
             namespace=runner.namespace,
@@ -66,7 +67,7 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             cause=f"Rejected: {'; '.join(runner.host.config_error.splitlines())}",
             remedy=f"Correct this on {host or 'the host'}, or on the server if it says so; the "
             "runner tries again by itself. Until then, the rejected change has no effect. Other "
-            "changes apply.",
+            "changes apply." + " `tocsin runner --check` tests a correction." * names_file,
         )
     if clones := ", ".join(clone_hosts(runner, now)):
         yield RUNNER_CLONED.problem(
