@@ -86,6 +86,7 @@ async def test_a_retired_job_stays_retired_until_it_is_replaced_or_deleted(quick
     await send(runner)
     await runner.poll()  # The command is back, without a schedule.
     await quick.api.ask("PATCH", BACKUP, json={"description": "old"})
+    await quick.api.ask("PATCH", BACKUP, status=409, json={"name": "old"})
     await allow(quick, False)
     await allow(quick, True)
     assert await names(quick, status="retired") == ["db-1.backup", "db-1.other"]
@@ -139,3 +140,14 @@ async def test_a_runner_is_removed_with_all_its_jobs_or_not_at_all(lab, monkeypa
     await lab.api.ask("DELETE", f"{JOBS}/report", status=204)
     await lab.api.ask("DELETE", f"{RUNNERS}/db-1", status=204)
     assert await names(lab, status=["active", "retired"]) == []
+
+
+async def test_a_retired_job_is_listed_once_among_many_others(lab):
+    await lab.api.ask("POST", f"{JOBS}:batch", status=201, json={"jobs": [JOB] * 500})
+    await allowed(lab)
+    runner = await allowed(lab, "db-1.eu")
+    await send(runner, backup=NIGHTLY)
+    await send(runner)
+    for sort in "name", "updated_at", "next_fire_at":
+        page = await lab.api.get(JOBS, status="retired", sort=sort, limit=2)
+        assert [job["name"] for job in page["items"]] == ["db-1.eu.backup"]

@@ -17069,7 +17069,7 @@ export interface operations {
                 limit?: number;
                 /** @description Prefix `-` for descending. `last_result` lists failed jobs first. Jobs without a result or a next run come last in either direction. */
                 sort?: "name" | "-name" | "created_at" | "-created_at" | "updated_at" | "-updated_at" | "next_fire_at" | "-next_fire_at" | "last_result" | "-last_result";
-                /** @description One of these; by default all but deleted ones. */
+                /** @description One of these; by default all but deleted and retired ones. */
                 status?: components["schemas"]["JobStatus"][];
                 /** @description The job must have all of these tags. */
                 tag?: string[];

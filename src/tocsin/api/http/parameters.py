@@ -78,7 +78,10 @@ class JobFilter(BaseModel):
 
     status: Annotated[
         list[JobStatus],
-        Field(max_length=5, description="One of these; by default all but deleted ones."),
+        Field(
+            max_length=len(JobStatus),
+            description="One of these; by default all but deleted and retired ones.",
+        ),
     ] = []
     tag: Tags = []
     text: SearchText = None

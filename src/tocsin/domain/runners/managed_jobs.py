@@ -37,6 +37,8 @@ def plan_edit(
         edit = _plan_return(view, definition, now=now, last_planned=last_planned)
     else:
         if retired:
+            if definition.name not in {None, view.job.name}:  # It is found by its runner's name.
+                lifecycle.reject_retired(view.job)
             spec = replace(definition.spec, managed_by=old.managed_by, retired_at=old.retired_at)
             definition = replace(definition, spec=spec)
         edit = lifecycle.plan_edit(view, definition, now=now, last_planned=last_planned, wake=wake)

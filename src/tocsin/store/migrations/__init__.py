@@ -45,7 +45,6 @@ REVISIONS = (
     "0028",
     "0029",
     "0030",
-    "0031",
 )
 """All revision ids, oldest first."""
 

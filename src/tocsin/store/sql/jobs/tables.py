@@ -16,7 +16,6 @@ from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 
 NOT_DELETED = "status <> 'deleted'"
 DELETED = "status = 'deleted'"
-RETIRED = "status = 'retired'"
 PAUSED_OR_CANCELLED = "status IN ('paused', 'cancelled')"
 """Rare statuses, for which a partial index is worthwhile."""
 TIMED_PAUSE = "status = 'paused' AND paused_until IS NOT NULL"
@@ -57,7 +56,6 @@ Index("jobs_updated", jobs.c.namespace, jobs.c.updated_at, jobs.c.id)
 partial_index(
     "jobs_set_aside", jobs.c.namespace, jobs.c.status, jobs.c.id, where=PAUSED_OR_CANCELLED
 )
-partial_index("jobs_retired", jobs.c.namespace, jobs.c.id, where=RETIRED)
 partial_index("jobs_timed_pause", jobs.c.paused_until, where=TIMED_PAUSE)
 partial_index("jobs_deleted", jobs.c.updated_at, jobs.c.id, where=DELETED)
 partial_index("jobs_deleted_name", jobs.c.namespace, jobs.c.name, jobs.c.id, where=DELETED)
