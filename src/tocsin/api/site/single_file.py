@@ -21,6 +21,7 @@ _SOURCES = (
     "client/state.py",
     "client/tls.py",
     "domain/__init__.py",
+    "domain/secrets/__init__.py",
     "domain/secrets/encodings.py",
     "files.py",
     "standalone/**/*.py",
