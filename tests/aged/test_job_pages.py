@@ -6,7 +6,9 @@ import pytest
 
 from tests.aged.history import QUIET
 from tests.aged.pages import ids, read_pages
+from tests.api.commands import CommandLab
 from tests.api.harness import JOB, JOBS
+from tests.api.runner_schedules import NIGHTLY, allowed, send
 from tests.support.build import DAY, MINUTE
 from tocsin.domain.instant import format_instant
 from tocsin.domain.jobs.model import JobStatus
@@ -43,9 +45,17 @@ async def add_job(api, rng, name):
     return shown | {"kind": kind, "result": result, "last_result": rank}
 
 
+async def add_retired_jobs(api):
+    runner = await allowed(CommandLab(api))
+    await send(runner, first=NIGHTLY, second=NIGHTLY | {"tags": ["c"]})
+    await send(runner)
+    shown = [await api.get(f"{JOBS}/db-1.{name}") for name in ("first", "second")]
+    return [job | {"kind": "cron", "result": None, "last_result": None} for job in shown]
+
+
 def matches(job, status=(), tag=(), kind=None, last_result=None):
     return (
-        (job["status"] in status if status else job["status"] != "deleted")
+        (job["status"] in status if status else job["status"] not in {"deleted", "retired"})
         and set(tag) <= set(job["tags"])
         and kind in {None, job["kind"]}
         and last_result in {None, job["result"]}
@@ -58,6 +68,7 @@ async def test_pages_equal_the_filtered_and_sorted_jobs(api, monkeypatch):
     rng = random.Random(1)
     names = ["reused" if n % 9 == 0 else f"job-{n}" for n in rng.sample(range(80), 80)]
     jobs = [await add_job(api, rng, name) for name in names]
+    jobs += await add_retired_jobs(api)
     await api.ask("POST", JOBS, status=201, json=JOB | {"tags": list("abc")}, headers=QUIET)
     assert {job["status"] for job in jobs} == set(JobStatus)
     for _ in range(120):
