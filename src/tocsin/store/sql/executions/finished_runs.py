@@ -52,13 +52,15 @@ def record_outcomes(
     """
     conn = tx.conn
     ended = Outcomes(runs, running, lambda job_id, at: last_planned_fire(conn, job_id, until=at))
-    record_backfill_results(tx, ended.reruns)
+    if ended.reruns:
+        record_backfill_results(tx, ended.reruns)
     _add_minute_counts(tx, ended, node)
     advance_windows(conn, runs)
     shorten_gaps(conn, runs, now)
     append_results(conn, tx.statements, runs, cached)
     trouble = find_any_trouble(conn) if ended.results else AnyTrouble()
-    note_job_results(tx, ended.backfilled + (ended.results if trouble.parents else []), now)
+    if trouble.parents or ended.backfilled:
+        note_job_results(tx, ended.backfilled + ended.results, now)
     update_job_health(tx, ended, trouble, limits, now)
     tx.alerts.ended += runs
 

@@ -39,12 +39,13 @@ def update_job_health(
     """Store the jobs' health and deadlines, and signal failures, misses and recoveries."""
     if ended.results:
         add_signals(tx, _record_results(tx, ended.results, trouble, limits, now), now=now)
-    # A purge also gives up the fire times that were skipped behind the purged runs.
-    settle_lost_periods(tx.conn, ended.purged, check_again=True)
+    if ended.purged:  # This also gives up the fire times that were skipped behind those runs.
+        settle_lost_periods(tx.conn, ended.purged, check_again=True)
     if ended.waited:
         end_alerts_of_waits(tx, ended.waited)
-    add_lost_periods(tx.conn, ended.lost)
-    add_signals(tx, [miss_signal(ended.missed[job_id]) for job_id in sorted(ended.missed)])
+    if ended.lost:
+        add_lost_periods(tx.conn, ended.lost)
+        add_signals(tx, [miss_signal(ended.missed[job_id]) for job_id in sorted(ended.missed)])
 
 
 def _record_results(
