@@ -13,8 +13,9 @@ import uvloop
 from apscheduler.jobstores.memory import MemoryJobStore
 from apscheduler.jobstores.sqlalchemy import SQLAlchemyJobStore
 from apscheduler.schedulers.asyncio import AsyncIOScheduler
-from bench import jobs
 from sqlalchemy import Engine, create_engine, event
+
+from bench import jobs
 
 BREATHE = 50
 """Jobs that are added before the loop may do something else."""

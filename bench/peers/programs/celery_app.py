@@ -11,8 +11,9 @@ from typing import Any
 
 import common
 import urllib3
-from bench import jobs
 from celery import Celery, signals
+
+from bench import jobs
 
 config: dict[str, Any] = json.loads(os.environ["PEER"])
 

@@ -9,8 +9,9 @@ from typing import Any
 import calls
 import common
 import uvloop
-from bench import jobs
 from procrastinate import App, PsycopgConnector
+
+from bench import jobs
 
 config = common.config()
 # As many connections as work at the same time; more only wait for two cores.
