@@ -97,3 +97,16 @@ def test_removing_a_runner_ends_the_running_execution_of_its_job():
         assert "the runner db-1 was removed" in ended["error"]
 
     simulate(story)
+
+
+def test_a_late_run_of_a_retired_job_alerts():
+    async def story(site):
+        await site.api("PUT", "/rules/late", {"late": "30s", "channels": ["ops"]})
+        runner = await add_scheduling_runner(site, backup=YEARLY | {"start_timeout": "1h"})
+        await site.api("POST", f"{BACKUP}/trigger")
+        await schedule(runner)
+        await sleep(3 * MINUTE)
+        subjects = [message["data"]["incident"]["subjects"][0] for message in site.messages["ops"]]
+        assert "late" in [subject["trouble"] for subject in subjects]
+
+    simulate(story)

@@ -68,11 +68,13 @@ log = structlog.stdlib.get_logger("tocsin.store")
 CATCH_UP_RECHECK: Millis = 10 * SECOND
 """How often a monitor's missed run is checked again while it is excused by a recent outage."""
 
-_IS_ACTIVE = jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.COMPLETED.value])
+_IS_ACTIVE = jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.COMPLETED.value]) | (
+    (jobs.c.status == JobStatus.RETIRED.value) & jobs.c.paused_version.is_(None)
+)
 
 
 def job_is_active(job_id: Any) -> Any:
-    """Build the SQL condition that a job is active or completed."""
+    """Build the SQL condition that a job is active, completed, or retired without a pause."""
     return select(jobs.c.id).where(jobs.c.id == job_id, _IS_ACTIVE).scalar_subquery().is_not(None)
 
 
