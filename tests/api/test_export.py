@@ -31,7 +31,7 @@ async def test_a_paused_pool_is_created_paused_and_not_paused_again(api, elsewhe
     assert not (await elsewhere.get(f"{API}/pools/a"))["paused"]
 
 
-async def test_children_of_an_ended_job_are_exported_paused_without_it(api, elsewhere):
+async def test_children_of_an_ended_job_lose_that_parent_only_in_a_paused_copy(api, elsewhere):
     jobs = [
         job("ended"),
         job("live", schedule={"cron": "0 0 2 2 *"}),
@@ -53,3 +53,10 @@ async def test_children_of_an_ended_job_are_exported_paused_without_it(api, else
     assert copies["follower"]["schedule"]["cron"] == YEARLY["cron"]
     (note,) = export["left_out"]
     assert "child, follower" in note["reason"]
+
+    plan = await send(api.client, "apply", **export["resources"])
+    assert not plan["changes"]
+    warned = [step["name"] for step in plan["steps"] if "waits for ended" in str(step)]
+    assert warned == ["child", "follower"]
+    assert not errors(await send(api.client, "apply", jobs=[job("child")]))
+    assert not (await api.get(f"{API}/jobs/child")).get("after")

@@ -109,7 +109,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         body = await read_json(request, context.body_limits.batch, remedy=_TOO_LARGE)
         scope = get_caller_scope(request)
         schema: Any = ApplyIn if apply else PlanIn
-        planner = Planner(context.services, scope, validate_input(schema, body))
+        planner = Planner(context.services, scope, validate_input(schema, body), context.now())
         if apply and not scope.grant.allows(Action.READ):
             raise Forbidden("applying a file needs the permission read as well as define")
         # One file at a time, so that no caller's plans crowd out fires or other callers.

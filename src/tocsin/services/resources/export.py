@@ -5,15 +5,16 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.resources.kinds import JOB, SECRET, plural
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ResourceServices
-from tocsin.services.resources.handlers import make_handlers
+from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.ownership import Ownership
-from tocsin.services.resources.steps import Handler, cooperatively
+from tocsin.services.resources.steps import Handler, Step, cooperatively
 
 
 @dataclass(kw_only=True, slots=True)
@@ -86,19 +87,56 @@ async def _detach_children(
             continue
         for parent in lost:
             detached[parent.kind, parent.name].append(job.name)
-        after = tuple(parent for parent in spec.after if parent not in lost)
-        spec = replace(
-            spec,
-            after=after,
-            wait=spec.wait if after else None,
-            inherits_schedule=spec.inherits_schedule and spec.after[0] not in lost,
-        )
         definition.clear()
-        definition.update(
-            _define(handler, job.name, replace(job, spec=spec, status=JobStatus.PAUSED))
-        )
+        definition.update(_define(handler, job.name, _detach(job, lost)))
     for key, names in detached.items():
         ended[key]["reason"] += f"; exported as paused, without this parent: {', '.join(names)}"
+
+
+def _detach(job: Job, lost: Sequence[Parent]) -> Job:
+    spec = job.spec
+    after = tuple(parent for parent in spec.after if parent not in lost)
+    spec = replace(
+        spec,
+        after=after,
+        wait=spec.wait if after else None,
+        inherits_schedule=spec.inherits_schedule and spec.after[0] not in lost,
+    )
+    return replace(job, spec=spec, status=JobStatus.PAUSED)
+
+
+async def keep_ended_parents(steps: Sequence[Step[Any]], handlers: Handlers, now: Millis) -> None:
+    """Undo an export's removal of ended parents, for the jobs that exist.
+
+    ``status`` does not pause such a job, so it would start to run without waiting.
+    """
+    async for step in cooperatively(steps):
+        if not (step.kind == JOB and step.paused and step.before and step.definition):
+            continue
+        job: Job = step.before.stored
+        stored = _define(handlers[JOB], job.name, job)
+        wanted = step.definition.get("after") or []
+        if not isinstance(wanted, list) or len(wanted) >= len(job.spec.after):
+            continue
+        lost = [
+            parent
+            for parent, entry in zip(job.spec.after, stored["after"], strict=True)
+            if entry not in wanted and await _has_ended(handlers[parent.kind], parent.name, now)
+        ]
+        exported = _define(handlers[JOB], job.name, _detach(job, lost))
+        if wanted != exported.get("after", []):
+            continue
+        step.definition["after"] = stored["after"]
+        for name in ("wait", "schedule"):
+            if step.definition.get(name) == exported.get(name):
+                step.definition[name] = stored.get(name)
+        names = ", ".join(parent.name for parent in lost)
+        step.warning = f"still waits for {names}; to remove an ended parent, also remove `status`"
+
+
+async def _has_ended(handler: Handler[Any], name: str, now: Millis) -> bool:
+    found = (await handler.find([name])).get(name)
+    return bool(found and handler.left_out(found.stored, now) and handler.can_prune(found.stored))
 
 
 def _define(handler: Handler[Any], name: str, stored: Any) -> dict[str, Any]:

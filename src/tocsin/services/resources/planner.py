@@ -6,11 +6,13 @@ from typing import Any
 
 from tocsin.domain.access.grants import Action
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, TocsinError
+from tocsin.domain.instant import Millis
 from tocsin.domain.resources.kinds import KINDS, DocumentKind, plural
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ResourceServices, Services
 from tocsin.services.resources.breakage import find_breaking_steps
 from tocsin.services.resources.differences import find_differences
+from tocsin.services.resources.export import keep_ended_parents
 from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.import_sources import find_replacing_steps
 from tocsin.services.resources.ownership import Ownership
@@ -32,11 +34,14 @@ class Plan:
 class Planner:
     """Plans or applies one file for one caller."""
 
-    def __init__(self, services: Services, scope: CallerScope, request: ApplyIn) -> None:
+    def __init__(
+        self, services: Services, scope: CallerScope, request: ApplyIn, now: Millis
+    ) -> None:
         """Raise ``InvalidInput`` or ``Forbidden`` for options that cannot be used."""
         self._services = services
         self._scope = scope
         self._request = request
+        self._now = now
         self._handlers = make_handlers(services, scope)
         self._owner = request.get("owner")
         for option in ("prune", "take_over"):
@@ -80,6 +85,7 @@ class Planner:
         Some refusals are known only after a step was drafted, and later steps may depend on it.
         """
         wanted = await self._read_steps()
+        await keep_ended_parents(wanted, self._handlers, self._now)
         await ownership.refuse_renamed(self._handlers, wanted)
         obsolete = await ownership.find_obsolete(self._handlers, wanted)
         if self._request.get("prune"):
