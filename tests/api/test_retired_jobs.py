@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.api.commands import RUNNERS, lab, quick
-from tests.api.harness import JOB, JOBS
+from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.api.runner_schedules import BACKUP, NIGHTLY, allow, allowed, errors, names, send
 from tests.support import build
 from tocsin.domain.instant import DAY, HOUR, MINUTE, format_instant, parse_instant
@@ -151,3 +151,27 @@ async def test_a_retired_job_is_listed_once_among_many_others(lab):
     for sort in "name", "updated_at", "next_fire_at":
         page = await lab.api.get(JOBS, status="retired", sort=sort, limit=2)
         assert [job["name"] for job in page["items"]] == ["db-1.eu.backup"]
+
+
+async def test_a_delivery_to_a_retired_job_can_be_retried_after_its_return(lab):
+    runner = await allowed(lab)
+    await send(runner, backup=NIGHTLY)
+    url = (await lab.api.ask("POST", f"{BACKUP}/hook", status=201)).json()["url"]
+    await send(runner)
+    await lab.api.ask("POST", url, status=202)
+    (run,) = await history(lab)
+    assert (run["state"], run["reason"]) == ("skipped", "retired")
+    await lab.api.ask("POST", f"{EXECUTIONS}/{run['id']}/retry", status=409)
+    await send(runner, backup=NIGHTLY)
+    await lab.api.ask("POST", f"{EXECUTIONS}/{run['id']}/retry", status=202)
+
+
+@pytest.mark.parametrize("before", [NIGHTLY, MINUTELY], ids=["changed", "same"])
+async def test_a_returning_child_has_the_same_next_fire_time_as_its_parent(lab, before):
+    runner, child = await allowed(lab), {"after": ["backup"]}
+    await send(runner, backup=before, upload=child)
+    await send(runner)
+    lab.api.clock.now += 5 * MINUTE
+    assert await errors(runner, backup=MINUTELY, upload=child) == []
+    backup, upload = (await lab.api.get(JOBS))["items"]
+    assert upload["next_fire_at"] == backup["next_fire_at"]

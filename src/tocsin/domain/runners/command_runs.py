@@ -51,8 +51,8 @@ class CommandResult(Value, frozen=True, kw_only=True):
     cpu_ms: float | None = None
     peak_memory_bytes: int | None = None
     stopped_processes: int | None = None
-    during_shutdown: bool = False
     """How many processes outlived the command's main process, and were stopped by the runner."""
+    during_shutdown: bool = False
 
 
 class RunnerProgress(Value, frozen=True, kw_only=True):

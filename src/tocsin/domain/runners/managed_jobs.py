@@ -63,7 +63,9 @@ def _plan_return(
         next_fire_at=None if paused else old.spec.schedule.next_after(after),
     )
     skipped: tuple[Execution, ...] = ()
-    if now - since > BRIEF_RETIREMENT or definition.spec.schedule != old.spec.schedule:
+    # A retired job follows its parent's edits, so it already has the changed schedule.
+    followed = old.spec.inherits_schedule and old.updated_at > since
+    if now - since > BRIEF_RETIREMENT or followed or definition.spec.schedule != old.spec.schedule:
         skipped = _skip_gap(restored, now)
     if skipped:
         last_planned = now

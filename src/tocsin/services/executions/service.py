@@ -24,6 +24,7 @@ from tocsin.domain.executions.output import OutputChunk
 from tocsin.domain.executions.retry_selection import Period, find_periods
 from tocsin.domain.formats import PAST_TRIGGER
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
@@ -366,10 +367,12 @@ class ExecutionService(AuditedService[_Store]):
 
 
 def _decide_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
+    reject_retired(job)
     return apply_overlap_policy(job.spec.execution_overlap, live)
 
 
 def _queue_on_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
+    reject_retired(job)
     return queue_on_overlap(job.spec.execution_overlap, live)
 
 

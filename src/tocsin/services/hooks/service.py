@@ -83,7 +83,7 @@ class HookService(AuditedService[_Store]):
     async def deliver(self, job: Job, delivery: Delivery, address: str) -> tuple[str, bool]:
         """Run a job once per delivery id; return the execution's id, and whether it existed.
 
-        A paused job gets a skipped execution, which can be retried.
+        A paused or retired job gets a skipped execution, which can be retried.
         """
         params, now = read_values(job.spec.params, delivery.values(job.spec.params)), self._now()
         run = manual_execution(job, TriggerKind.MANUAL, self._new_id(), now, None, params=params)
@@ -120,4 +120,6 @@ class HookService(AuditedService[_Store]):
 def _admit(job: Job, live: LiveCounts) -> OverlapDecision:
     if job.status is JobStatus.PAUSED:
         return OverlapDecision(state=State.SKIPPED, reason=Reason.PAUSED)
+    if job.status is JobStatus.RETIRED:
+        return OverlapDecision(state=State.SKIPPED, reason=Reason.RETIRED)
     return apply_overlap_policy(job.spec.execution_overlap, live)

@@ -17,7 +17,6 @@ from tocsin.domain.claims.planning import LiveCounts, is_replaceable
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import (
     AdmissionCheck,
@@ -159,7 +158,6 @@ class SqlExecutions(StoreBase, ExecutionStore):
         if row.status == JobStatus.CANCELLED.value:
             raise Conflict(f"the job {execution.job_name!r} is cancelled and no longer runs")
         job = self._cache.decode_row(row)
-        reject_retired(job)
         live = self._statements.count_unfinished(conn, [job_id]).get(job_id, LiveCounts())
         admission = admit(job, live)
         replaced: Sequence[Execution] = ()
