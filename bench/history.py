@@ -13,7 +13,7 @@ from tests.support.process import now_ms
 
 from bench.context import Bench
 from bench.report import Figure, Figures
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.model import ResponseExcerpt, State
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.store.port import ExecutionQuery

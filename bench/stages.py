@@ -42,7 +42,7 @@ _RECORD_STATEMENTS = "store_results read_minute_counts write_minute_counts set_h
 
 PLACES: Sequence[tuple[str, str, str]] = (
     # stage, module or folder below src/tocsin, functions (none: all that are not named elsewhere)
-    (PLAN, "domain/claims/planning.py", ""),
+    (PLAN, "domain/claims/misfire_and_overlap.py", ""),
     (PLAN, "domain/schedule/", ""),
     (CLAIM, "engine/claiming.py", ""),
     (CLAIM, "engine/claim_loops.py", ""),
@@ -53,7 +53,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (CLAIM, "store/postgres/statements.py", _CLAIM_STATEMENTS),
     (WAKE, "engine/dispatch.py", ""),
     (WAKE, "engine/calls.py", ""),
-    (WAKE, "engine/capacity.py", ""),
+    (WAKE, "engine/claim_limits.py", ""),
     (WAKE, "engine/buffer.py", ""),
     (WAKE, "engine/lanes.py", ""),
     (BUILD, "delivery/request.py", ""),
@@ -63,7 +63,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (BUILD, "delivery/http/wire.py", ""),
     (BUILD, "delivery/http/url.py", ""),
     (BUILD, "domain/calls/placeholders.py", ""),
-    (GUARD, "delivery/http/guard.py", ""),
+    (GUARD, "delivery/http/egress_guard.py", ""),
     (WRITE, "delivery/http/connection.py", "exchange"),
     (READ, "delivery/http/connection.py", "data_received"),
     (READ, "delivery/http/response.py", ""),
@@ -81,7 +81,7 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (COMMIT, "store/postgres/database.py", ""),
     (METRICS, "telemetry/metrics.py", ""),
     (METRICS, "telemetry/series.py", ""),
-    (LOG, "engine/outcomes.py", ""),
+    (LOG, "engine/outcome_log.py", ""),
     (LOG, "telemetry/", ""),
     (EVENTS, "api/events/log.py", ""),
     (EVENTS, "api/events/render.py", ""),

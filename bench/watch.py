@@ -17,9 +17,9 @@ from bench.idle import idle_percent
 from bench.nodes import Cluster
 from bench.report import Figure, Figures
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
-from tocsin.domain.monitors.change import initial_state
-from tocsin.domain.monitors.ingest import apply_report
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.pauses_and_edits import initial_state
 from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.domain.schedule import Cron, Every, Schedule
 from tocsin.store.port import Store

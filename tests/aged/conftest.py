@@ -1,7 +1,7 @@
 import pytest
 
 from tests.aged.resources import FullInstallation
-from tests.api.access import guarded
+from tests.api.access.callers import guarded
 from tests.api.harness import serving
 from tests.support.stores import make_store
 from tocsin.services.stats import timeline_periods

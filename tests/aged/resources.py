@@ -1,8 +1,8 @@
 """An installation with a resource for every route, and rows in every table that grows."""
 
 from tests.aged.history import Installation
-from tests.api.commands import CommandLab
 from tests.api.harness import JOBS, KEYS
+from tests.api.runners.commands import CommandLab
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import format_instant
 from tocsin.domain.monitors.state import ReportStatus

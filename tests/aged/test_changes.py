@@ -5,7 +5,7 @@ from contextlib import AsyncExitStack
 from tests.aged.costs import OLD, YOUNG, require_same_cost
 from tests.aged.meter import Meter
 from tests.aged.resources import FullInstallation
-from tests.api.access import guarded
+from tests.api.access.callers import guarded
 from tests.api.operations import API, Operations
 from tests.support import build
 from tests.support.stores import make_store

@@ -6,9 +6,9 @@ import pytest
 
 from tests.aged.history import QUIET
 from tests.aged.pages import ids, read_pages
-from tests.api.commands import CommandLab
 from tests.api.harness import JOB, JOBS
-from tests.api.runner_schedules import NIGHTLY, allowed, send
+from tests.api.runners.commands import CommandLab
+from tests.api.runners.schedules import NIGHTLY, allowed, send
 from tests.support.build import DAY, MINUTE
 from tocsin.domain.instant import format_instant
 from tocsin.domain.jobs.model import JobStatus

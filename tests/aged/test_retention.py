@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from tests.aged.rows import add_ended
-from tests.api.dependencies import Site, instant
+from tests.api.dependencies.driver import Site, instant
 from tests.api.harness import EXECUTIONS, JOB, JOBS
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
@@ -15,9 +15,9 @@ from tests.support.drive import executions
 from tocsin.domain.executions.model import Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import format_instant
-from tocsin.engine.maintenance import retention, rollups
+from tocsin.engine.maintenance import reliability_counts, retention
+from tocsin.engine.maintenance.reliability_counts import RollupUpdater
 from tocsin.engine.maintenance.retention import ExecutionRetention
-from tocsin.engine.maintenance.rollups import RollupUpdater
 from tocsin.store.sql.executions.tables import output_chunks
 from tocsin.store.sql.maintenance import job_retention
 
@@ -39,7 +39,7 @@ def store_kind(request):
 def _small_batches(monkeypatch):
     monkeypatch.setattr(retention, "PAUSE", 0)
     monkeypatch.setattr(retention, "BATCH", 23)
-    monkeypatch.setattr(rollups, "BACKFILL_DELAY", 0)
+    monkeypatch.setattr(reliability_counts, "BACKFILL_DELAY", 0)
 
 
 async def expire(api, *, days=30, success_days=None):

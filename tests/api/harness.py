@@ -14,23 +14,23 @@ from tests.support.build import HOUR, NOW
 from tocsin.api.app import create_api
 from tocsin.api.auth.authenticator import Authenticator, Caller, anonymous_caller
 from tocsin.api.auth.loopback import LoopbackAuthenticator
-from tocsin.api.auth.permissions import RoutePermission
+from tocsin.api.auth.route_requirements import RoutePermission
 from tocsin.api.context import ApiContext, BodyLimits, ReadinessCheck
 from tocsin.api.events.log import EventLog
 from tocsin.channels.registry import all_kinds, describe_kinds
 from tocsin.cluster.bus import Bus, ChangeEvent, JobsChanged
 from tocsin.delivery.preview import preview_request
 from tocsin.domain.alerts.notification import Notification
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Attempt, Execution
 from tocsin.domain.instant import DAY, Millis
-from tocsin.services.access.sign_in import SignInService
+from tocsin.services.access.authentication import SignInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.container import ChannelDependencies, make_services
 from tocsin.services.jobs.definitions import JobDefaults
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher
-from tocsin.services.secrets.vault import Vault
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.store.port import Claim, StorageLimits, Store
 from tocsin.telemetry.metrics import Metrics

@@ -3,8 +3,8 @@
 import copy
 import re
 
-from tests.api.access import ADMIN
-from tests.api.deferred import Lab
+from tests.api.access.callers import ADMIN
+from tests.api.executions.deferred import Lab
 from tests.api.harness import JOBS
 
 API = "/api/v1"

@@ -7,7 +7,7 @@ from fastapi.routing import APIRoute
 
 from tests.api.harness import make_api
 from tests.support.stores import InMemory
-from tocsin.api.auth.permissions import RoutePermission, get_route_permission
+from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
 
 BEHIND = ("/api", "/metrics", "/healthz", "/readyz")
 

@@ -14,11 +14,11 @@ from tocsin.channels import boards
 from tocsin.channels.boards import BoardUpdater
 from tocsin.channels.port import Transport
 from tocsin.domain.instant import HOUR
-from tocsin.domain.monitors.ingest import apply_report
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.services.alerts.boards import BoardService
 from tocsin.services.monitors.service import MonitorService
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port.documents import Document, DocumentKind
 
 OPENED = NOW // (24 * HOUR) * (24 * HOUR)

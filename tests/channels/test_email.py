@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.alerts import HOSTILE, NOW, notice, subject
 from tests.support.mail import HOST, PASSWORD, USER, Authority, MailBox, receiving
-from tocsin.channels import email_server
+from tocsin.channels import email_smtp
 from tocsin.channels.email import Email
 from tocsin.channels.port import NotificationError, Transport
 from tocsin.domain.alerts.notification import Notification, NotificationType
@@ -259,9 +259,9 @@ async def test_wrong_security_says_which_is_right(
 async def test_a_server_that_waits_for_tls_is_told_apart(
     transport: Transport, authority: Authority, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(email_server, "TIMEOUT", 0.05)
+    monkeypatch.setattr(email_smtp, "TIMEOUT", 0.05)
     async with receiving(tls=authority.server) as box:
-        monkeypatch.setattr(email_server, "PORTS", {**email_server.PORTS, "tls": box.port})
+        monkeypatch.setattr(email_smtp, "PORTS", {**email_smtp.PORTS, "tls": box.port})
         with pytest.raises(NotificationError, match=r"timed out; .* needs security tls"):
             await notify(transport, authority, notice(), settings(box))
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from tests.api.harness import serving
-from tests.api.plans import errors, send
+from tests.api.resources.plans import errors, send
 from tests.channels.transports import Reached
 from tests.support import build
 from tests.support.alerts import notice, subject
@@ -21,7 +21,7 @@ from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.secrets.external_sources import parse_source_rules
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.services.secrets.readers import FileReader, SourceOutage
+from tocsin.services.secrets.external_readers import FileReader, SourceOutage
 from tocsin.store.port.documents import DocumentKind
 
 pytestmark = pytest.mark.filterwarnings("ignore:'imghdr' is deprecated")  # Apprise imports it.

@@ -14,9 +14,9 @@ from tocsin.channels.transport import TransportFactory
 from tocsin.delivery.http import AllowAll, EgressGuard, HttpOutcome, HttpRequest
 from tocsin.delivery.signing import SignerCache
 from tocsin.domain.calls.egress import EgressRules
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.service import SecretService
-from tocsin.services.secrets.vault import Vault
 
 
 class Names:

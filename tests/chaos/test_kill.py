@@ -20,7 +20,7 @@ from tests.chaos.evidence import (
     restart,
     wait_one_shots_ended,
 )
-from tests.chaos.shots import shots
+from tests.chaos.random_jobs import shots
 from tests.support.process import AUTHORIZED, WAIT_TIMEOUT, Receiver, Tocsin, wait_until
 from tests.support.scale import seeds
 

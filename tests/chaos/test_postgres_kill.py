@@ -7,7 +7,7 @@ import pytest
 
 from tests.chaos.cluster_evidence import check_cluster, wait_ended
 from tests.chaos.conftest import FULL, ClusterFactory
-from tests.chaos.shots import create, first, last, shots, sleep_until
+from tests.chaos.random_jobs import create, first, last, shots, sleep_until
 from tests.support.cluster import SHORT_LEASES, Cluster
 from tests.support.process import Receiver
 from tests.support.scale import seeds

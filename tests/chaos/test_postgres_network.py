@@ -11,7 +11,7 @@ import pytest
 
 from tests.chaos.cluster_evidence import check_cluster, nothing_was_lost, wait_ended
 from tests.chaos.conftest import FULL, ClusterFactory
-from tests.chaos.shots import create, first, last, shots, sleep_until
+from tests.chaos.random_jobs import create, first, last, shots, sleep_until
 from tests.support.cluster import LONG_LEASES, SHORT_LEASES, Cluster
 from tests.support.postgres import PostgresServer
 from tests.support.process import WAIT_TIMEOUT, Receiver, WaitTimeout, wait_until

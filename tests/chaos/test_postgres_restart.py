@@ -13,7 +13,7 @@ from tests.chaos.cluster_evidence import (
 )
 from tests.chaos.conftest import FULL, ClusterFactory
 from tests.chaos.evidence import by_execution, check_gapless
-from tests.chaos.shots import create, every_second, shots
+from tests.chaos.random_jobs import create, every_second, shots
 from tests.support.cluster import LONG_LEASES, Cluster
 from tests.support.process import Receiver, now_ms
 from tests.support.scale import seeds

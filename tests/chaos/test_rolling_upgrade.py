@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from tests.chaos.evidence import by_execution, check_gapless
-from tests.chaos.replicated.scene import check_copies, until
+from tests.chaos.replicated.scenario import check_copies, until
 from tests.released.releases import (
     FORMATS,
     LAST_WITH_ALEMBIC_TABLE,

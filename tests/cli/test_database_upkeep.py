@@ -15,7 +15,7 @@ from tests.released.releases import LATEST, read
 from tocsin.cli.host import upkeep as commands
 from tocsin.cli.main import run
 from tocsin.node.replication.directory import NodeDirectory
-from tocsin.store.sqlite import upkeep
+from tocsin.store.sqlite import backup_and_compaction
 
 RUNNING = f"INSERT INTO nodes VALUES ('i', 'alpha', '', '', 0, 0, {1 << 46}, NULL)"
 
@@ -53,7 +53,7 @@ def backups():
 
 def test_a_backup_is_complete_private_and_needs_no_lock(tocsin, database, monkeypatch):
     monkeypatch.setattr(commands, "PROGRESS_INTERVAL", 0)
-    monkeypatch.setattr(upkeep, "_STEPS_PER_REPORT", 500)
+    monkeypatch.setattr(backup_and_compaction, "_STEPS_PER_REPORT", 500)
     Path("tocsin.db.key").touch()
     database.execute("BEGIN IMMEDIATE")
     database.execute("DELETE FROM jobs")
@@ -79,7 +79,7 @@ def test_a_damaged_database_gives_no_backup(tocsin, database):
 
 
 def test_an_interrupted_backup_leaves_nothing(monkeypatch):
-    monkeypatch.setattr(upkeep, "_STEPS_PER_REPORT", 100)
+    monkeypatch.setattr(backup_and_compaction, "_STEPS_PER_REPORT", 100)
 
     calls = itertools.count()
 
@@ -88,7 +88,7 @@ def test_an_interrupted_backup_leaves_nothing(monkeypatch):
             raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        upkeep.back_up("tocsin.db", Path("backup.db"), interrupt)
+        backup_and_compaction.back_up("tocsin.db", Path("backup.db"), interrupt)
     assert backups() == []
 
 
@@ -97,7 +97,7 @@ def test_refusals_name_the_remedy(tocsin, words, monkeypatch):
     advice = tocsin(*words, "--database", "postgresql:///tocsin", code=2)
     assert ("pg_dump" if len(words) == 2 else "autovacuum") in advice
     assert "there is no database" in tocsin(*words, "--database", "sqlite:///none.db", code=4)
-    usage = shutil.disk_usage(".")._replace(free=upkeep.SPARE_BYTES)
+    usage = shutil.disk_usage(".")._replace(free=backup_and_compaction.SPARE_BYTES)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
     assert "64.0 MiB for running nodes" in tocsin(*words, code=1)
     assert backups() == []
@@ -128,7 +128,7 @@ def test_a_small_database_shrinks_under_a_running_node(tocsin, database):
 
 
 def test_a_large_database_needs_its_nodes_stopped(tocsin, database, monkeypatch):
-    monkeypatch.setattr(upkeep, "MAX_ONLINE_BYTES", 0)
+    monkeypatch.setattr(backup_and_compaction, "MAX_ONLINE_BYTES", 0)
     database.execute(RUNNING)
     assert "stop alpha first" in tocsin("compact", code=5)
     database.execute("DELETE FROM nodes")
@@ -139,7 +139,7 @@ def test_a_large_database_needs_its_nodes_stopped(tocsin, database, monkeypatch)
 def test_a_replica_is_backed_up_online_and_compacted_while_it_is_stopped(
     tocsin, database, monkeypatch
 ):
-    monkeypatch.setattr(upkeep, "MAX_ONLINE_BYTES", 0)
+    monkeypatch.setattr(backup_and_compaction, "MAX_ONLINE_BYTES", 0)
     database.executescript(f"{RUNNING}; CREATE TABLE replica (cluster, position)")
     directory = NodeDirectory("sqlite:///tocsin.db")
     with directory.locked():

@@ -19,9 +19,9 @@ import tocsin
 from tests.support.postgres import new_database
 from tests.support.process import KEY, WAIT_TIMEOUT, clean_environment, free_port, wait_until
 from tocsin import Client, Node, monitored, scheduled
-from tocsin.node.embedded import sync
+from tocsin.node.embedded import job_sync
 from tocsin.node.embedded.declared import declared
-from tocsin.services.jobs import trials
+from tocsin.services.jobs import trial_calls
 
 
 @pytest.fixture
@@ -49,7 +49,7 @@ def test_node_that_declares_nothing_changes_nothing(database):
 
 
 def test_rolling_deploy_runs_each_fire_in_a_worker_that_has_the_function(database, monkeypatch):
-    monkeypatch.setattr(sync, "POLL", 0.05)
+    monkeypatch.setattr(job_sync, "POLL", 0.05)
     ran = []
 
     def start(release, every):
@@ -249,7 +249,7 @@ def test_plain_route_may_stop_the_node_and_outlasts_the_grace_period(database):
 
 
 def test_test_call_of_a_function_has_a_time_limit(database, monkeypatch):
-    monkeypatch.setattr(trials, "MAX_TIMEOUT", 100)
+    monkeypatch.setattr(trial_calls, "MAX_TIMEOUT", 100)
     scheduled("forever", every="1d")(asyncio.Event().wait)
     definition = {"schedule": {"every": "1d"}, "target": {"function": "program/forever"}}
     with Node(database=database) as node, pytest.raises(tocsin.Conflict, match="within 100ms"):

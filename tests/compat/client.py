@@ -6,12 +6,12 @@ from typing import Any
 
 import httpx
 
-from tests.api.access import Guarded, make_guarded
+from tests.api.access.callers import Guarded, make_guarded
 from tests.api.harness import Api
 from tests.support.build import NOW
 from tocsin.api.context import CompatConfig
-from tocsin.domain.access.grants import Grant, Role
 from tocsin.domain.access.keys import ApiKey, secret_hash
+from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.compat import NAMES
 from tocsin.store.port import Store
 

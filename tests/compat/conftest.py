@@ -4,7 +4,7 @@ from collections.abc import AsyncIterator
 
 import pytest
 
-from tests.api.access import Guarded
+from tests.api.access.callers import Guarded
 from tests.compat.client import Client, served
 from tests.support.stores import InMemory
 

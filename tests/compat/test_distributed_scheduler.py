@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from tests.api.access import Guarded
+from tests.api.access.callers import Guarded
 from tests.compat.client import NAMESPACE, Client
 from tests.support import build
 from tests.support.build import HOUR, MINUTE

@@ -6,15 +6,15 @@ from typing import Any
 
 import pytest
 
-from tests.api.access import Guarded
+from tests.api.access.callers import Guarded
 from tests.api.harness import JOB, make_api
 from tests.compat.client import NAMESPACE, SECRET, Client, served
 from tests.support.stores import InMemory
 from tocsin.api.auth.loopback import LoopbackAuthenticator
-from tocsin.api.auth.rates import RateCounters, parse_rate
+from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
 from tocsin.api.context import CompatConfig
 from tocsin.api.http.openapi import openapi_document
-from tocsin.domain.access.grants import Grant, Role
+from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.compat import NAMES
 
 BASE = "/compat/job-scheduler/api"

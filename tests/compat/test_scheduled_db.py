@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
-from tests.api.access import Guarded
+from tests.api.access.callers import Guarded
 from tests.compat.client import NAMESPACE, SECRET, Client, served
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.delivery.request import CompiledTarget
-from tocsin.domain.access.grants import UNLIMITED
+from tocsin.domain.access.permissions import UNLIMITED
 from tocsin.domain.calls.placeholder_values import placeholder_values
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.targets.http import HttpTarget

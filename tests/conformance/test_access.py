@@ -32,8 +32,8 @@ from tests.support.drive import (
     trigger,
 )
 from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
-from tocsin.domain.access.grants import Action, Grant, Role
 from tocsin.domain.access.keys import KeyOrigin
+from tocsin.domain.access.permissions import Action, Grant, Role
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
 from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.jobs.model import JobStatus

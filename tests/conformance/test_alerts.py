@@ -9,12 +9,12 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every, triggered
 from tests.support.drive import by_overlap
 from tests.support.monitors import report
+from tocsin.domain.alerts.incident_lifecycle import close_manually
 from tocsin.domain.alerts.job_signals import overrun_signal
-from tocsin.domain.alerts.lifecycle import close_manually
-from tocsin.domain.alerts.policy import AlertPolicy
-from tocsin.domain.monitors.ingest import apply_report
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
-from tocsin.engine.notifier import NotificationError
+from tocsin.engine.notifier_port import NotificationError
 from tocsin.store.port.alerts import IncidentQuery
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.maintenance import PendingWork

@@ -42,7 +42,7 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tocsin.domain.claims.planning import (
+from tocsin.domain.claims.misfire_and_overlap import (
     MAX_FIRES_PER_PLAN,
     MAX_QUEUED_PER_JOB,
     ClaimWindow,

@@ -34,7 +34,7 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tocsin.domain.claims.planning import MAX_FIRES_PER_PLAN
+from tocsin.domain.claims.misfire_and_overlap import MAX_FIRES_PER_PLAN
 from tocsin.domain.executions.model import State
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import Millis

@@ -1,6 +1,6 @@
 """A plan's draft imitates the constraints of each SQL store."""
 
-from tests.api.plans import apply_random_files
+from tests.api.resources.plans import apply_random_files
 
 
 async def test_applying_does_exactly_what_was_planned(store):

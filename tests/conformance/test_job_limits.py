@@ -16,7 +16,7 @@ from tests.support.build import (
     succeed,
 )
 from tests.support.drive import add
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import CapacityExceeded
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.jobs.model import JobStatus

@@ -6,10 +6,10 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tests.support.monitors import monitor, report
 from tocsin.domain.errors import CapacityExceeded, InvalidInput, StoreCorrupt
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.change import apply_clock_reset, initial_state, pause
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.deadlines import check_deadlines
-from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.model import REPORTS_KEPT, Health, Monitor
+from tocsin.domain.monitors.pauses_and_edits import apply_clock_reset, initial_state, pause
 from tocsin.domain.monitors.state import Outage, ReportStatus
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import MonitorEdit, MonitorQuery, MonitorSort, MonitorWithState

@@ -8,10 +8,10 @@ import pytest
 from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
-from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
-from tocsin.domain.alerts.policy import SubjectSelector
+from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
+from tocsin.domain.alerts.rules_and_silences import SubjectSelector
 from tocsin.domain.monitors.state import ReportStatus
-from tocsin.engine.notifier import NotificationError
+from tocsin.engine.notifier_port import NotificationError
 from tocsin.store.port.documents import DocumentKind
 
 

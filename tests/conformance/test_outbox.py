@@ -15,8 +15,8 @@ from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import DeliveryMode, Misfire, MisfirePolicy
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.deadlines import check_deadlines
-from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.maintenance.alert_timers import AlertTimers
 from tocsin.store.sql.alerts import transactions

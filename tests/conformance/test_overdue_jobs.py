@@ -5,7 +5,7 @@ import pytest
 from tests.support.build import DAY, HOUR, MINUTE, SECOND
 from tests.support.job_alerts import ONE_ATTEMPT, lab, store_kind  # noqa: F401  # fixtures
 from tocsin.domain.instant import format_instant
-from tocsin.engine.maintenance.overruns import OverrunDetector
+from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
 
 # ruff: noqa: F811  # the fixtures
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.api.access import guarded
+from tests.api.access.callers import guarded
 from tests.support.build import MINUTE, SECOND
 from tocsin.domain.instant import parse_instant
 

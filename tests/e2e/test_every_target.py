@@ -20,8 +20,8 @@ from playwright.sync_api import expect
 from structlog.testing import capture_logs
 from typer.testing import CliRunner
 
-from tests.api.commands import CommandLab
 from tests.api.harness import EXECUTIONS, JOB, serving
+from tests.api.runners.commands import CommandLab
 from tests.e2e.conftest import STATIC
 from tests.released.examples import AWS_KEY, EXAMPLES, MINIMAL
 from tests.support.alert_desk import AlertDesk

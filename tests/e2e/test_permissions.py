@@ -15,8 +15,8 @@ from playwright.sync_api import Locator, Page
 from tests.e2e.conftest import ROOT, Visit
 from tests.support.process import wait_until
 from tocsin.api.app import create_api
-from tocsin.api.auth.permissions import RoutePermission, get_route_permission
-from tocsin.domain.access.grants import Action
+from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
+from tocsin.domain.access.permissions import Action
 
 ACTIONS = ("trigger", "pause", "resume", "retry", "cancel", "acknowledge", "define", "admin")
 KEYS = [

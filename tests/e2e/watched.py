@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.deadlines import check_deadlines
-from tocsin.domain.monitors.ingest import apply_report
 from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.domain.schedule import Every, Schedule, parse_schedule
 from tocsin.engine.maintenance.alert_timers import AlertTimers, ignore_pause_request

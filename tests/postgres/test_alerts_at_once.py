@@ -11,8 +11,8 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, every, fail
 from tests.support.monitors import monitor, report
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.domain.monitors.change import initial_state
-from tocsin.domain.monitors.ingest import apply_report
+from tocsin.domain.monitors.apply_report import apply_report
+from tocsin.domain.monitors.pauses_and_edits import initial_state
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.postgres import PostgresStore

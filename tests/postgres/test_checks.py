@@ -18,7 +18,7 @@ from tests.support.postgres import shared_server
 from tests.support.process import WAIT_TIMEOUT
 from tocsin.cli.main import run
 from tocsin.cluster.bus import Bus
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import SchemaMismatch
 from tocsin.domain.instant import DAY
 from tocsin.engine.lease import Lease

@@ -8,7 +8,7 @@ import asyncio
 import psycopg
 import pytest
 
-from tests.api.dependencies import Site, instant
+from tests.api.dependencies.driver import Site, instant
 from tests.api.harness import JOBS, Clock, serving
 from tests.postgres.waiting import until_waiting
 from tests.support import build

@@ -10,8 +10,8 @@ from tests.support.postgres import new_database, shared_server
 from tests.support.process import WAIT_TIMEOUT, wait_until
 from tests.support.refused import REFUSED
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.store.postgres import notifications as notices_module
-from tocsin.store.postgres.notifications import PostgresNotifications
+from tocsin.store.postgres import listen_notify as notices_module
+from tocsin.store.postgres.listen_notify import PostgresNotifications
 
 pytestmark = pytest.mark.needs("postgres")
 

@@ -15,7 +15,13 @@ from tests.support.build import request as keyed
 from tests.support.drive import add, claim, claim_all, executions, join, record
 from tests.support.postgres import PostgresServer
 from tests.support.process import WAIT_TIMEOUT, wait_until
-from tocsin.domain.claims.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
+from tocsin.domain.claims.misfire_and_overlap import (
+    ClaimWindow,
+    FirePlan,
+    LiveCounts,
+    Timer,
+    plan_fires,
+)
 from tocsin.domain.errors import InvalidInput, StoreError, StoreFull, StoreUnavailable
 from tocsin.domain.executions.model import State
 from tocsin.domain.jobs.model import Job

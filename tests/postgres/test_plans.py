@@ -29,7 +29,7 @@ from tests.support.build import request as keyed
 from tests.support.drive import by_overlap
 from tests.support.one_connection import Within
 from tests.support.postgres import new_database
-from tocsin.domain.claims.planning import build_timer, plan_fires
+from tocsin.domain.claims.misfire_and_overlap import build_timer, plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.jobs.model import JobStatus, Overlap

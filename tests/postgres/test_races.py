@@ -34,7 +34,7 @@ from tests.support.build import (
 )
 from tests.support.drive import add, claim, claim_all, executions, join, record, rescue_all, trigger
 from tests.support.scale import seeds
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import CapacityExceeded, StoreUnavailable
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.executions.retry_policy import RetryPolicy

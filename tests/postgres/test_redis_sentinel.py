@@ -14,7 +14,7 @@ from redis.asyncio.sentinel import MasterNotFoundError
 from tests.postgres.redis_listeners import Ear, started
 from tests.support.process import WAIT_TIMEOUT, die_together, free_port, wait_until
 from tests.support.redis import RedisServer, redis_with_tls
-from tocsin.api.auth.rates import RateCounters, parse_rate
+from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
 from tocsin.cluster.redis_pool import make_pool
 from tocsin.cluster.sentinel_url import parse_sentinel_url
 from tocsin.node.settings import Settings
@@ -41,7 +41,7 @@ def sentinel(home, primary, options, *, ready):
 @pytest.mark.exhaustive
 @pytest.mark.alone
 async def test_nodes_follow_a_failover_although_one_sentinel_hangs(tmp_path, monkeypatch):
-    monkeypatch.setattr("tocsin.api.auth.rates.REDIS_PAUSE", 0)
+    monkeypatch.setattr("tocsin.api.auth.rate_limit_counters.REDIS_PAUSE", 0)
     async with AsyncExitStack() as stack:
         primary, replica = (stack.enter_context(closing(RedisServer().start())) for _ in "ab")
         with primary.client() as first, replica.client() as second:

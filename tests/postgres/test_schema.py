@@ -21,7 +21,7 @@ from tests.support.one_connection import Within, with_claim_schema
 from tests.support.postgres import PostgresServer, default_version, installed, shared_server
 from tests.support.refused import REFUSED
 from tocsin.cli.main import run
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import InvalidInput, SchemaMismatch, StoreUnavailable
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store import migrations

@@ -6,7 +6,13 @@ import threading
 import psycopg
 
 from tests.support.process import WAIT_TIMEOUT, wait_until
-from tocsin.domain.claims.planning import ClaimWindow, FirePlan, LiveCounts, Timer, plan_fires
+from tocsin.domain.claims.misfire_and_overlap import (
+    ClaimWindow,
+    FirePlan,
+    LiveCounts,
+    Timer,
+    plan_fires,
+)
 from tocsin.domain.jobs.model import Job
 
 _WAITING = """

@@ -6,7 +6,7 @@ from hypothesis import example, given
 from hypothesis import strategies as st
 
 from tocsin.domain.calls.egress import EgressRules
-from tocsin.domain.calls.networks import literal_address, why_not_public
+from tocsin.domain.calls.private_addresses import literal_address, why_not_public
 
 FOURS = st.integers(0, 2**32 - 1).map(IPv4Address)
 SIXES = st.integers(0, 2**128 - 1).map(IPv6Address)

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from tests.support.build import NOW, job
 from tests.support.scale import examples
 from tests.support.strategies import intervals
-from tocsin.domain.claims.planning import (
+from tocsin.domain.claims.misfire_and_overlap import (
     MAX_FIRES_PER_PLAN,
     MAX_QUEUED_PER_JOB,
     ClaimWindow,

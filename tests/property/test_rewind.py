@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 
 from tests.support.build import DAY, MINUTE, NOW, cron, every, job, timer, window
 from tocsin.domain.claims.clock_rewind import plan_rewind
-from tocsin.domain.claims.planning import LiveCounts, plan_fires
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, plan_fires
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.jobs.model import Misfire, MisfirePolicy
 

@@ -13,8 +13,8 @@ from tests.support.process import rfc3339
 from tests.support.stores import make_store
 from tocsin.delivery.queues.sqs_consumer import SqsConsumer
 from tocsin.domain.errors import Conflict, NotLeader, StoreUnavailable
-from tocsin.services.monitors.queued import ingest_message
-from tocsin.services.monitors.reports import QueuedMessage
+from tocsin.services.monitors.json_reports import QueuedMessage
+from tocsin.services.monitors.queue_reports import ingest_message
 
 
 async def deliver(api, number, body, prefix=""):
@@ -138,7 +138,7 @@ async def test_batch_is_kept_during_an_outage_but_not_across_an_election(error, 
 async def test_fields_without_an_effect_are_logged(api):
     update = {"scheduler_id": 7, "service_name": "a", "job_name": "b", "status": "running"}
     await api.ask("POST", "/api/v1/monitors", status=201, json={"name": "m"})
-    with patch("tocsin.services.monitors.queued.log") as log:
+    with patch("tocsin.services.monitors.queue_reports.log") as log:
         for number in (1, 2):
             await deliver(api, number, update | {"schedule": "0 2 * * *"})
         await deliver(api, 3, update | {"team": "data"})

@@ -14,7 +14,7 @@ from tests.support.process import Tocsin, free_port, wait_until
 from tests.support.rabbitmq import MAX_CONNECTIONS, PASSWORD, USER, VHOST, rabbitmq_server
 from tocsin.delivery.executors.amqp import AmqpExecutor
 from tocsin.delivery.http import AllowAll, SystemResolver
-from tocsin.engine.caller import NotStarted
+from tocsin.engine.caller_port import NotStarted
 
 pytestmark = pytest.mark.needs("rabbitmq")
 

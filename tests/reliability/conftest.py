@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.stores import make_store
-from tocsin.engine.maintenance import retention, rollups
+from tocsin.engine.maintenance import reliability_counts, retention
 from tocsin.store.port import Store
 
 
@@ -20,7 +20,7 @@ async def store(request: pytest.FixtureRequest, tmp_path: Path) -> AsyncIterator
 
 @pytest.fixture(autouse=True)
 def _without_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(rollups, "PAUSE", 0)
+    monkeypatch.setattr(reliability_counts, "PAUSE", 0)
     monkeypatch.setattr(retention, "PAUSE", 0)
-    monkeypatch.setattr(rollups, "BACKFILL_DELAY", 0)
-    monkeypatch.setattr(rollups, "BACKFILL_BATCH", 17)
+    monkeypatch.setattr(reliability_counts, "BACKFILL_DELAY", 0)
+    monkeypatch.setattr(reliability_counts, "BACKFILL_BATCH", 17)

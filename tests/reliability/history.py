@@ -7,8 +7,8 @@ from random import Random
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE
 from tests.support.monitors import monitor
-from tocsin.domain.monitors.change import initial_state
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.pauses_and_edits import initial_state
 from tocsin.domain.reliability.counts import Counts
 from tocsin.node import databases
 from tocsin.store.port.monitors import MonitorWithState

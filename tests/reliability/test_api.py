@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from tests.api.access import Guarded, guarded
+from tests.api.access.callers import Guarded, guarded
 from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import DAY, HOUR, NOW

@@ -14,8 +14,8 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.channels.texts import body_text, format_headline
 from tocsin.channels.webhook import build_payload
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.engine.maintenance.digests import DigestScheduler
-from tocsin.engine.notifier import NotificationError
+from tocsin.engine.maintenance.reliability_digests import DigestScheduler
+from tocsin.engine.notifier_port import NotificationError
 from tocsin.store.port import Store
 
 MONDAY = NOW + 4 * DAY + 8 * HOUR

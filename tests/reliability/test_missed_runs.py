@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 from msgspec.structs import replace
 
-from tests.api.commands import CommandLab
 from tests.api.harness import JOBS, Api, serving
+from tests.api.runners.commands import CommandLab
 from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import MINUTE, NOW, SECOND
@@ -18,7 +18,7 @@ from tocsin.cluster.messages import (
     encode_item,
     encode_message_prefix,
 )
-from tocsin.domain.alerts.lifecycle import acknowledge_incident
+from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
 from tocsin.domain.executions.missed_runs import count_missed
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.jobs.model import Overlap

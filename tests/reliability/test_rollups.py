@@ -13,7 +13,7 @@ from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tests.support.stores import InMemory
-from tocsin.domain.alerts.lifecycle import acknowledge_incident
+from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
 from tocsin.domain.claims.clock_rewind import plan_rewind
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.reliability.counts import Counts

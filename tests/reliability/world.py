@@ -6,12 +6,12 @@ from typing import Any
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, MINUTE, NO_LIMITS
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.engine.maintenance.reliability_counts import RollupUpdater
 from tocsin.engine.maintenance.retention import ExecutionRetention, MonitorRetention
-from tocsin.engine.maintenance.rollups import RollupUpdater
 from tocsin.store.port import Claim, Store
 
 

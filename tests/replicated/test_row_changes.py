@@ -18,7 +18,7 @@ from tocsin.domain.errors import (
     StoreError,
 )
 from tocsin.store.replicated import session
-from tocsin.store.replicated.digest import ROWS, hash_all_rows
+from tocsin.store.replicated.checksum import ROWS, hash_all_rows
 from tocsin.store.replicated.log import LogRecord
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.replicated.session import ReplicaUnusable

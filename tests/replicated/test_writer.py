@@ -26,7 +26,7 @@ from tocsin.store.replicated.follower import COMMIT_INTERVAL
 from tocsin.store.replicated.log import LOG
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.replicated.writer import MAX_GROUP_SIZE, GroupWriter
-from tocsin.store.sqlite.runner import ThreadRunner
+from tocsin.store.sqlite.threads import ThreadRunner
 
 LARGE = random.Random(0).randbytes(500).hex()
 

@@ -20,7 +20,7 @@ from tocsin.domain.extras import MissingExtra
 from tocsin.domain.secrets.external_sources import SecretSource
 from tocsin.node.external_secrets import make_external_secrets
 from tocsin.node.settings import Settings
-from tocsin.services.secrets.readers import SourceOutage
+from tocsin.services.secrets.external_readers import SourceOutage
 
 __all__ = ["kubernetes", "spawn"]
 
@@ -456,7 +456,7 @@ def test_incomplete_settings_are_rejected(settings, reason):
 
 async def test_only_a_general_outage_pauses_the_reads_of_other_paths(monkeypatch):
     monkeypatch.setenv("no_proxy", "*")
-    monkeypatch.setattr("tocsin.services.secrets.hashicorp.OUTAGE_PAUSE", 3_600)
+    monkeypatch.setattr("tocsin.services.secrets.hashicorp_vault.OUTAGE_PAUSE", 3_600)
     body = {"data": {"ttl": 0, "metadata": {}, "data": {"key": "value"}}}
     good, bad = (SecretSource.parse(f"vault:secret/data/{name}#key") for name in ("good", "bad"))
     with answering(lambda _: Answer(200, body)) as mock:

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import pytest
 import uvicorn
 
-from tests.api.access import ADMIN, Guarded, make_guarded
+from tests.api.access.callers import ADMIN, Guarded, make_guarded
 from tests.support.manual_clock import manual_clock
 from tests.support.process import WAIT_TIMEOUT
 from tests.support.stores import InMemory

@@ -9,7 +9,7 @@ from tests.support.engine_lab import play
 from tocsin.domain.secrets.external_sources import SecretSource, parse_source_rules
 from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
 from tocsin.services.secrets import external
-from tocsin.services.secrets.readers import SourceError, SourceOutage
+from tocsin.services.secrets.external_readers import SourceError, SourceOutage
 
 
 class Source:

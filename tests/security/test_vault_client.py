@@ -9,8 +9,8 @@ import trustme
 
 from tests.support.service import Answer, answering
 from tests.support.vault import running_vault
-from tocsin.services.secrets import hashicorp
-from tocsin.services.secrets.readers import SourceError, SourceOutage
+from tocsin.services.secrets import hashicorp_vault
+from tocsin.services.secrets.external_readers import SourceError, SourceOutage
 
 SECRET = {"data": {"ttl": 0, "metadata": {}, "data": {"key": "value"}}}
 PATH = "secret/data/app"
@@ -19,7 +19,7 @@ PATH = "secret/data/app"
 @pytest.fixture(autouse=True)
 def _no_proxy_and_no_pause(monkeypatch):
     monkeypatch.setenv("no_proxy", "*")
-    monkeypatch.setattr(hashicorp, "OUTAGE_PAUSE", 0)
+    monkeypatch.setattr(hashicorp_vault, "OUTAGE_PAUSE", 0)
 
 
 @pytest.fixture(scope="module")
@@ -36,7 +36,7 @@ def vault(tmp_path_factory):
 def reader(url, **options):
     defaults = {"method": "token", "secret": None if "secret_file" in options else "token"}
     defaults |= {"mount": "", "role": "", "secret_file": None, "namespace": "", "ca": None}
-    return hashicorp.VaultReader(url=url, **defaults | options)
+    return hashicorp_vault.VaultReader(url=url, **defaults | options)
 
 
 def new_role(vault, name):
@@ -48,7 +48,7 @@ def new_role(vault, name):
 
 @pytest.mark.needs("vault")
 def test_a_destroyed_secret_id_does_not_lock_the_role(vault, tmp_path, monkeypatch):
-    monkeypatch.setitem(hashicorp.REJECTION_PAUSE, "approle", 0)
+    monkeypatch.setitem(hashicorp_vault.REJECTION_PAUSE, "approle", 0)
     issue, file = new_role(vault, "rotated"), tmp_path / "id"
     file.write_text(issue())
     client = reader(vault.url, method="approle", role="rotated", secret_file=file)
@@ -73,8 +73,8 @@ def test_a_valid_secret_id_is_tried_again_after_another_client_locked_the_role(v
     vault.request("POST", f"sys/locked-users/{mount}/unlock/locked")
     with pytest.raises(SourceOutage):
         client.read(PATH, ())
-    later = hashicorp.time.monotonic() + hashicorp.REJECTION_PAUSE["approle"]
-    monkeypatch.setattr(hashicorp, "time", type("Clock", (), {"monotonic": lambda: later}))
+    later = hashicorp_vault.time.monotonic() + hashicorp_vault.REJECTION_PAUSE["approle"]
+    monkeypatch.setattr(hashicorp_vault, "time", type("Clock", (), {"monotonic": lambda: later}))
     assert client.read(PATH, ()) == {"key": "value"}
 
 
@@ -118,7 +118,7 @@ def test_the_authorities_of_the_environment_are_trusted(tmp_path, monkeypatch, v
     ca, context = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     ca.issue_cert("127.0.0.1").configure_cert(context)
     ca.cert_pem.write_to_path(tmp_path / "ca.pem")
-    for name in hashicorp._CA_VARIABLES:
+    for name in hashicorp_vault._CA_VARIABLES:
         monkeypatch.delenv(name, raising=False)
     with HTTPServer(("127.0.0.1", 0), NoSuchSecret) as server:
         server.socket = context.wrap_socket(server.socket, server_side=True)

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from fastapi.routing import APIRoute
 
-from tests.api.access import ADMIN, Guarded, guarded
+from tests.api.access.callers import ADMIN, Guarded, guarded
 from tests.api.harness import JOB, JOBS, KEYS
 from tests.support.stores import InMemory
 from tocsin.api.app import create_api

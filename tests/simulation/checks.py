@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from tests.simulation.receiver import Call
 from tests.simulation.state import Commit
 from tests.simulation.world import World
-from tocsin.domain.claims.planning import MAX_QUEUED_PER_JOB
+from tocsin.domain.claims.misfire_and_overlap import MAX_QUEUED_PER_JOB
 from tocsin.domain.executions.model import (
     ErrorKind,
     Execution,

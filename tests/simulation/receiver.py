@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.engine.caller import CallCallback, CallHandle, CallResult
+from tocsin.engine.caller_port import CallCallback, CallHandle, CallResult
 from tocsin.store.port import Claim
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ from uuid import NAMESPACE_URL, uuid5
 
 from tests.support.build import HOUR, NOW
 from tocsin.domain.access.audit import SYSTEM, AuditEntry, AuditSubject
-from tocsin.domain.access.grants import Grant, Role
 from tocsin.domain.access.keys import ApiKey, Session, secret_hash
+from tocsin.domain.access.permissions import Grant, Role
 from tocsin.services.common.ids import Uuid7
 
 _numbers = itertools.count()

@@ -10,20 +10,20 @@ from tests.support.engine_lab import ManualClock
 from tests.support.monitors import monitor, report
 from tocsin.domain.alerts.codec import rule_to_json, silence_to_json
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.alerts.policy import FOREVER, Rule, Silence
+from tocsin.domain.alerts.rules_and_silences import FOREVER, Rule, Silence
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.monitors.change import apply_edit, initial_state, pause
-from tocsin.domain.monitors.ingest import apply_report
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.pauses_and_edits import apply_edit, initial_state, pause
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.maintenance.alert_timers import AlertTimers, ignore_pause_request
 from tocsin.engine.maintenance.monitor_deadlines import MonitorDeadlines
 from tocsin.engine.maintenance.outbox import Outbox
-from tocsin.engine.notifier import NotificationError
+from tocsin.engine.notifier_port import NotificationError
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port import StorageLimits, Store
 from tocsin.store.port.alerts import Delivery, IncidentQuery, IncidentView

@@ -5,7 +5,12 @@ from dataclasses import replace
 from typing import Any
 from uuid import NAMESPACE_URL, uuid5
 
-from tocsin.domain.claims.planning import MAX_FIRES_PER_PLAN, ClaimWindow, Timer, first_timer
+from tocsin.domain.claims.misfire_and_overlap import (
+    MAX_FIRES_PER_PLAN,
+    ClaimWindow,
+    Timer,
+    first_timer,
+)
 from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import (
     Attempt,

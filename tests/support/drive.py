@@ -14,7 +14,7 @@ from tests.support.build import (
     timer,
 )
 from tocsin.domain.claims.clock_rewind import RewindPlan, plan_rewind
-from tocsin.domain.claims.planning import (
+from tocsin.domain.claims.misfire_and_overlap import (
     ClaimWindow,
     FirePlan,
     LiveCounts,

@@ -12,7 +12,13 @@ from tocsin.domain.executions.model import ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.engine.caller import CallCallback, CallHandle, CallResult, NotStarted, WaitForSecrets
+from tocsin.engine.caller_port import (
+    CallCallback,
+    CallHandle,
+    CallResult,
+    NotStarted,
+    WaitForSecrets,
+)
 from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.lanes import EAGER_LIMIT
 from tocsin.engine.lease import Lease

@@ -9,7 +9,10 @@ from uuid import NAMESPACE_URL, uuid5
 from tests.support.build import NOW
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.change import (
+from tocsin.domain.monitors.apply_report import apply_report
+from tocsin.domain.monitors.deadlines import check_deadlines
+from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
+from tocsin.domain.monitors.pauses_and_edits import (
     apply_clock_reset,
     apply_edit,
     cancel_runs,
@@ -17,9 +20,6 @@ from tocsin.domain.monitors.change import (
     pause,
     resume,
 )
-from tocsin.domain.monitors.deadlines import check_deadlines
-from tocsin.domain.monitors.ingest import apply_report
-from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.state import MonitorUpdate, Outage, Report, ReportStatus, Transition
 from tocsin.domain.schedule import Schedule
 

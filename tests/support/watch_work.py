@@ -7,9 +7,9 @@ from tests.support.alert_desk import delivered
 from tests.support.build import HOUR, MINUTE, NO_LIMITS, NOW, at, every, job
 from tests.support.monitors import monitor, report
 from tocsin.domain.jobs.model import JobStatus
-from tocsin.domain.monitors.change import initial_state
+from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.deadlines import check_deadlines
-from tocsin.domain.monitors.ingest import apply_report
+from tocsin.domain.monitors.pauses_and_edits import initial_state
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port import NewJob

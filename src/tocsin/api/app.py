@@ -4,11 +4,19 @@ from fastapi import FastAPI
 from pydantic.alias_generators import to_camel
 from starlette.middleware.cors import CORSMiddleware
 
-from tocsin.api.access import audit, keys, limits, namespaces, sessions, sso, user_sessions
-from tocsin.api.alerts import channels, incidents, pauses, quick_silences
-from tocsin.api.alerts import settings as alert_settings
+from tocsin.api.access import (
+    audit,
+    keys,
+    namespace_limits,
+    namespaces,
+    sessions,
+    sso,
+    user_sessions,
+)
+from tocsin.api.alerts import channels, incidents, pause_notes, quick_silences
+from tocsin.api.alerts import rules_silences_boards as alert_settings
 from tocsin.api.auth.default_key import DefaultKeyMiddleware
-from tocsin.api.auth.throttle import RateLimitMiddleware
+from tocsin.api.auth.rate_limit_middleware import RateLimitMiddleware
 from tocsin.api.backfills import routes as backfills
 from tocsin.api.calendars import routes as calendars
 from tocsin.api.compat import routes as compat
@@ -16,20 +24,20 @@ from tocsin.api.compat.error_format import DialectErrorMiddleware
 from tocsin.api.context import ApiContext
 from tocsin.api.credentials import routes as credentials
 from tocsin.api.events import routes as events
-from tocsin.api.executions import reports as run_reports
+from tocsin.api.executions import deferred_reports
 from tocsin.api.executions import routes as executions
 from tocsin.api.hooks import routes as hooks
-from tocsin.api.http import problems
-from tocsin.api.http.direct import DirectRouteMiddleware, direct_routes
+from tocsin.api.http import error_responses
+from tocsin.api.http.direct_routes import DirectRouteMiddleware, direct_routes
 from tocsin.api.http.openapi import openapi_document
 from tocsin.api.http.routing import LazyRoute
-from tocsin.api.jobs import dependencies, puts, rehearsals, schedules, trials
+from tocsin.api.jobs import dependencies, previews, rehearsals, trial_calls, upserts
 from tocsin.api.jobs import routes as jobs
-from tocsin.api.monitors import checks, schedulers
+from tocsin.api.monitors import healthchecks_api, self_registration
 from tocsin.api.monitors import metrics as monitor_metrics
 from tocsin.api.monitors import routes as monitors
-from tocsin.api.monitors.check_auth import HealthchecksAuthMiddleware
-from tocsin.api.monitors.pings import PingMiddleware
+from tocsin.api.monitors.healthchecks_auth import HealthchecksAuthMiddleware
+from tocsin.api.monitors.ping_urls import PingMiddleware
 from tocsin.api.pools import routes as pools
 from tocsin.api.reliability import routes as reliability
 from tocsin.api.resources import owners, plans
@@ -41,8 +49,8 @@ from tocsin.api.secrets import routes as secrets
 from tocsin.api.server.head_requests import HeadMiddleware
 from tocsin.api.server.preset_response import PresetResponseMiddleware
 from tocsin.api.server.request_log import RequestLogMiddleware
-from tocsin.api.site import demo, docs, manual, single_file, status, ui
-from tocsin.api.stats import insights, timeline
+from tocsin.api.site import demo, manual, openapi_page, single_file, status_page, ui
+from tocsin.api.stats import job_history, timeline
 from tocsin.api.system import cluster, doctor
 from tocsin.api.system import routes as system
 from tocsin.domain.compat import ROOT as COMPAT
@@ -64,18 +72,18 @@ CORS_HEADERS = (
 """Request headers allowed from ``cors_origins``."""
 
 RESOURCES = {
-    insights: "jobs",
+    job_history: "jobs",
     timeline: "system",
-    trials: "jobs",
+    trial_calls: "jobs",
     dependencies: "jobs",
-    puts: "jobs",
+    upserts: "jobs",
     rehearsals: "jobs",
     jobs: "jobs",
-    schedules: "schedules",
+    previews: "schedules",
     calendars: "schedules",
     backfills: "executions",
     executions: "executions",
-    run_reports: "executions",
+    deferred_reports: "executions",
     hooks: "jobs",
     events: "system",
     secrets: "secrets",
@@ -87,11 +95,11 @@ RESOURCES = {
     crontabs: "runners",
     monitor_metrics: "monitors",
     monitors: "monitors",
-    schedulers: "monitors",
-    checks: "monitors",
+    self_registration: "monitors",
+    healthchecks_api: "monitors",
     incidents: "alerts",
     quick_silences: "alerts",
-    pauses: "alerts",
+    pause_notes: "alerts",
     channels: "alerts",
     alert_settings: "alerts",
     owners: "alerts",
@@ -102,7 +110,7 @@ RESOURCES = {
     doctor: "system",
     sessions: "access",
     namespaces: "access",
-    limits: "access",
+    namespace_limits: "access",
     search: "system",
     sso: "access",
     keys: "access",
@@ -204,7 +212,7 @@ def create_api(context: ApiContext) -> FastAPI:
             ],
             max_age=600,
         )
-    problems.install_error_handlers(app, context.metrics.count_rejection)
+    error_responses.install_error_handlers(app, context.metrics.count_rejection)
     for resource, tag in RESOURCES.items():
         app.router.tags = [tag]
         resource.add_routes(app, context)
@@ -212,8 +220,8 @@ def create_api(context: ApiContext) -> FastAPI:
 
     if context.demo:
         demo.add_routes(app, context)
-    status.add_routes(app, context)
-    docs.add_routes(app)
+    status_page.add_routes(app, context)
+    openapi_page.add_routes(app)
     manual.add_routes(app)
     single_file.add_routes(app, context.version)
     ui.add_routes(app, context.ui)

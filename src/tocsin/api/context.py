@@ -8,14 +8,14 @@ from typing import TYPE_CHECKING, TypeAlias
 from limits import RateLimitItem
 
 from tocsin.api.auth.authenticator import Authenticator
-from tocsin.api.auth.rates import RateCounters
-from tocsin.api.auth.throttle import KeyLimitLookup
+from tocsin.api.auth.rate_limit_counters import RateCounters
+from tocsin.api.auth.rate_limit_middleware import KeyLimitLookup
 from tocsin.api.events.log import EventLog
 from tocsin.domain.access.keys import ApiKey
-from tocsin.domain.findings import CheckResult
+from tocsin.domain.doctor_findings import CheckResult
 from tocsin.domain.instant import DAY, Millis
 from tocsin.services.container import Services
-from tocsin.services.monitors.pings import Ping, PingResult
+from tocsin.services.monitors.ping_urls import Ping, PingResult
 from tocsin.telemetry.metrics import Metrics
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ import structlog
 
 from tocsin.channels.notifier import find_enabled_channel
 from tocsin.channels.port import NotificationError
-from tocsin.channels.resolved import ResolvedSettings
+from tocsin.channels.resolved_settings import ResolvedSettings
 from tocsin.channels.slack_board import SlackBoard
 from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.board import BoardRow, BoardState, plan_board_update
@@ -16,11 +16,11 @@ from tocsin.domain.alerts.board_rows import build_board_row
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import MINUTE, SECOND, Millis
-from tocsin.domain.links import page_url
+from tocsin.domain.ui_links import page_url
 from tocsin.services.alerts.boards import last_error_key, parse_board
 from tocsin.services.common.ids import Uuid7
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher
-from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import (
     DeliveryStore,
     DocumentStore,

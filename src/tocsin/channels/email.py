@@ -11,7 +11,7 @@ import structlog
 
 from tocsin.channels.email_message import build_email, parse_address
 from tocsin.channels.email_oauth import OAUTH_SETTINGS, TokenSource, validate_oauth_settings
-from tocsin.channels.email_server import (
+from tocsin.channels.email_smtp import (
     PLAIN,
     PORTS,
     STARTTLS,

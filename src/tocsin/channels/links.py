@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from tocsin.channels.texts import MAX_NAME, format_of_subject, one_line, truncate
 from tocsin.domain.alerts.incident import Link, Subject
 from tocsin.domain.alerts.notification import Notification
-from tocsin.domain.links import page_url
+from tocsin.domain.ui_links import page_url
 
 
 def execution_url(subject: Subject, notice: Notification) -> str | None:

@@ -3,12 +3,12 @@
 from collections.abc import Mapping
 
 from tocsin.channels.port import Channel, ChannelKind, ConnectionProbe, NotificationError
-from tocsin.channels.resolved import ResolvedSettings
+from tocsin.channels.resolved_settings import ResolvedSettings
 from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.jobs.model import Json
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher
-from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import Document, DocumentKind
 

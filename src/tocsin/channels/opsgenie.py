@@ -15,7 +15,7 @@ from typing_extensions import override
 from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient, ResponseError
 from tocsin.channels.links import format_links
-from tocsin.channels.pager import PagerChannel
+from tocsin.channels.on_call import PagerChannel
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.domain.alerts.incident import Severity

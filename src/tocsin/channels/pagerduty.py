@@ -11,7 +11,7 @@ from typing_extensions import override
 from tocsin.channels import texts
 from tocsin.channels.json_client import JsonClient
 from tocsin.channels.links import collect_links
-from tocsin.channels.pager import PagerChannel
+from tocsin.channels.on_call import PagerChannel
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.domain.alerts.notification import Notification, NotificationType

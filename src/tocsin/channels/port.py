@@ -11,7 +11,7 @@ from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
-from tocsin.engine.notifier import NotificationError
+from tocsin.engine.notifier_port import NotificationError
 
 __all__ = ["Channel", "ChannelKind", "NotificationError", "Transport"]
 

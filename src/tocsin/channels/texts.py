@@ -20,7 +20,7 @@ from tocsin.domain.alerts.incident import (
     measure_downtime,
 )
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
-from tocsin.domain.executions.excerpts import summary_line
+from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.secrets.text_masking import mask_credentials

@@ -7,7 +7,7 @@ from tocsin.channels.port import NotificationError, Transport
 from tocsin.channels.throttle import Throttle
 from tocsin.delivery.http import Guard, HttpOutcome, HttpRequest, Resolver
 from tocsin.delivery.signing import SignerCache
-from tocsin.domain.calls.networks import literal_address
+from tocsin.domain.calls.private_addresses import literal_address
 from tocsin.domain.instant import Millis
 
 

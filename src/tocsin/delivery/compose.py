@@ -3,11 +3,11 @@
 from collections.abc import Mapping, Sequence
 from typing import TypeAlias
 
-from tocsin.delivery.credentials import Credentials, MissingSecret, resolve_secret_values
 from tocsin.delivery.request import (
     CompiledTarget,
     standard_headers,
 )
+from tocsin.delivery.secret_insertion import Credentials, MissingSecret, resolve_secret_values
 from tocsin.delivery.signing import HEADER, Signer
 from tocsin.domain.calls.placeholder_values import placeholder_values
 from tocsin.domain.deferred.report_token import REPORT_HEADER
@@ -16,7 +16,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 
 MAX_CACHED_TARGETS = 100_000
 """Maximum compiled targets in the cache, which holds only those of frequent jobs."""

@@ -19,7 +19,7 @@ from tocsin.domain.secrets.credential_names import is_credential_name
 from tocsin.domain.secrets.redaction import mask_parameters, mask_sensitive
 from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.services.jobs.trials import RedactedRequest
+from tocsin.services.jobs.trial_calls import RedactedRequest
 
 MASK: Final = "••••••"
 MAX_BODY: Final = 16_384

@@ -8,8 +8,8 @@ from urllib.parse import quote
 
 import orjson
 
-from tocsin.delivery.credentials import Credentials
 from tocsin.delivery.http import RequestHead
+from tocsin.delivery.secret_insertion import Credentials
 from tocsin.delivery.traceparent import traceparent
 from tocsin.domain.calls.placeholder_values import format_fire_time
 from tocsin.domain.calls.placeholders import PARAM, SECRET, Template

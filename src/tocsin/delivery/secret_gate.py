@@ -5,7 +5,7 @@ from contextlib import suppress
 
 from tocsin.domain.credentials.model import CredentialUse
 from tocsin.domain.errors import InvalidInput, StoreError
-from tocsin.services.credentials.catalog import CredentialCatalog
+from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.store.port import Claim
 

@@ -7,8 +7,8 @@ from typing import NamedTuple, TypeAlias
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SIGNING, SIGNING_PREFIX
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.service import decode_signing_key
-from tocsin.services.secrets.vault import Vault
 
 HEADER = "webhook-signature"
 

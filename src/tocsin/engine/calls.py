@@ -20,7 +20,7 @@ from tocsin.domain.executions.model import (
 )
 from tocsin.domain.instant import Millis
 from tocsin.engine.buffer import BufferedClaim, ClaimStage
-from tocsin.engine.caller import Caller, CallHandle, CallResult, NotStarted, WaitForSecrets
+from tocsin.engine.caller_port import Caller, CallHandle, CallResult, NotStarted, WaitForSecrets
 from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import LaneScheduler
 from tocsin.engine.lease import Lease

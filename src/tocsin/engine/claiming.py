@@ -6,16 +6,16 @@ from contextlib import contextmanager
 from typing import NamedTuple, Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, mark_completed
-from tocsin.engine.capacity import ClaimFetch
+from tocsin.engine.claim_limits import ClaimFetch
 from tocsin.engine.clock import Clock
 from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.lease import Lease
 from tocsin.engine.metrics import EngineMetrics
-from tocsin.engine.outcomes import log_outcomes
+from tocsin.engine.outcome_log import log_outcomes
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, ClaimStore, JobStore
 
 BUFFER_BATCH = 250

@@ -21,41 +21,41 @@ from tocsin.domain.formats import current_format
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.value import Json
-from tocsin.engine.caller import Caller, WaitForSecrets
+from tocsin.engine.caller_port import Caller, WaitForSecrets
 from tocsin.engine.claim_loops import DueClaimLoop, PrefetchLoop
+from tocsin.engine.claim_recovery import ClaimReconciler
 from tocsin.engine.claiming import Claimer
 from tocsin.engine.clock import Clock
+from tocsin.engine.deferred_start import DeferAttempts, DeferredAttemptStarter
 from tocsin.engine.dispatch import Dispatcher
-from tocsin.engine.hand_over import DeferAttempts, DeferredAttemptStarter
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import LoopBackoff, MaintenanceTask, run_periodically
 from tocsin.engine.maintenance.alert_timers import AlertTimers, PauseCallback, ignore_pause_request
 from tocsin.engine.maintenance.backfills import BackfillStarter
+from tocsin.engine.maintenance.clock_rewind import ClockRewind
 from tocsin.engine.maintenance.clock_sync import ClockSync
-from tocsin.engine.maintenance.deferred import DeferredTimeouts
+from tocsin.engine.maintenance.dead_node_rescue import MIN_FORWARD_JUMP, OrphanRescuer
+from tocsin.engine.maintenance.deferred_timeouts import DeferredTimeouts
 from tocsin.engine.maintenance.dependencies import DependencyChecker
-from tocsin.engine.maintenance.digests import DigestScheduler
-from tocsin.engine.maintenance.forecast import FireForecaster, ForecastListener
 from tocsin.engine.maintenance.heartbeat import Heartbeat
+from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
 from tocsin.engine.maintenance.monitor_deadlines import MonitorDeadlines
 from tocsin.engine.maintenance.outbox import Outbox
-from tocsin.engine.maintenance.overruns import OverrunDetector
-from tocsin.engine.maintenance.rescue import MIN_FORWARD_JUMP, OrphanRescuer
+from tocsin.engine.maintenance.reliability_counts import RollupUpdater
+from tocsin.engine.maintenance.reliability_digests import DigestScheduler
 from tocsin.engine.maintenance.retention import (
     AuditRetention,
     ExecutionRetention,
     MonitorRetention,
     repeat_until_done,
 )
-from tocsin.engine.maintenance.rewind import ClockRewind
-from tocsin.engine.maintenance.rollups import RollupUpdater
+from tocsin.engine.maintenance.upcoming_fires import FireForecaster, ForecastListener
 from tocsin.engine.maintenance.zone_rules import ZoneRulesSync
+from tocsin.engine.maintenance_poller import WorkPoller
 from tocsin.engine.metrics import EngineMetrics
-from tocsin.engine.notifier import Notifier
+from tocsin.engine.notifier_port import Notifier
 from tocsin.engine.options import EngineOptions
-from tocsin.engine.outcomes import log_outcomes
-from tocsin.engine.poller import WorkPoller
-from tocsin.engine.reconciler import ClaimReconciler
+from tocsin.engine.outcome_log import log_outcomes
 from tocsin.engine.recorder import Recorder
 from tocsin.engine.recorder_health import RecorderHealth
 from tocsin.engine.shutdown import STORE_TIMEOUT, Shutdown

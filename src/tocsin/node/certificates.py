@@ -15,7 +15,7 @@ from tocsin.domain.components.problem import CERTIFICATE_EXPIRING, Problem
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import DocumentKind
 

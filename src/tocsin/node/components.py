@@ -18,7 +18,7 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
-from tocsin.services.jobs.limits import LimitCache
+from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.store.port import DocumentStore, JobStore, Store

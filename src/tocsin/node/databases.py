@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Literal
 
 import structlog
 
+from tocsin.domain.doctor_findings import CheckResult, Finding, FindingReporter
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.findings import CheckResult, Finding, FindingReporter
 from tocsin.domain.instant import Millis
 from tocsin.store import sqlite
 from tocsin.store.port import Store

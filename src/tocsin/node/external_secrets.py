@@ -4,7 +4,7 @@ from tocsin.domain.extras import require_extra
 from tocsin.domain.secrets.external_sources import parse_source_rules
 from tocsin.node.external_secret_settings import ExternalSecretSettings
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.services.secrets.readers import FileReader, SecretReader
+from tocsin.services.secrets.external_readers import FileReader, SecretReader
 
 
 def make_external_secrets(settings: ExternalSecretSettings) -> ExternalSecrets:
@@ -13,7 +13,7 @@ def make_external_secrets(settings: ExternalSecretSettings) -> ExternalSecrets:
     readers: dict[str, SecretReader] = {"file": FileReader()} if rules else {}
     if settings.vault_url:
         require_extra("vault", "hvac")
-        from tocsin.services.secrets.hashicorp import VaultReader
+        from tocsin.services.secrets.hashicorp_vault import VaultReader
 
         readers["vault"] = VaultReader(
             url=settings.vault_url,

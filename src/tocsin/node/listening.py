@@ -5,8 +5,8 @@ import socket
 from ipaddress import ip_address
 from urllib.parse import urlsplit
 
-from tocsin.domain.calls.networks import is_loopback_host
-from tocsin.domain.findings import Finding
+from tocsin.domain.calls.private_addresses import is_loopback_host
+from tocsin.domain.doctor_findings import Finding
 from tocsin.node.settings import Settings
 
 

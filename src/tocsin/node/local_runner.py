@@ -11,8 +11,8 @@ from pathlib import Path
 
 import structlog
 
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
 from tocsin.domain.access.keys import secret_hash
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import Millis
 from tocsin.domain.runners import model as runners

@@ -19,8 +19,8 @@ from tocsin.api.app import create_api
 from tocsin.api.auth.authenticator import KeyAuthenticator
 from tocsin.api.auth.failure_limiter import AuthFailureLimiter
 from tocsin.api.auth.loopback import LoopbackAuthenticator
-from tocsin.api.auth.rates import RateCounters, parse_rate
-from tocsin.api.auth.throttle import key_limit_lookup
+from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
+from tocsin.api.auth.rate_limit_middleware import key_limit_lookup
 from tocsin.api.context import ApiContext, BodyLimits
 from tocsin.api.events.log import EventLog
 from tocsin.api.server.request_metrics import MetricsMiddleware
@@ -30,11 +30,11 @@ from tocsin.channels.registry import describe_kinds
 from tocsin.cluster.bus import Bus
 from tocsin.delivery.executors.base import Executor
 from tocsin.delivery.preview import preview_request
-from tocsin.domain.access.grants import ALL_NAMESPACES, DEFAULT_NAMESPACE
 from tocsin.domain.access.keys import Rate
+from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 from tocsin.domain.alerts.grouping import JobPauseRequest
+from tocsin.domain.doctor_findings import CheckResult
 from tocsin.domain.errors import Conflict, NotFound, StoreError
-from tocsin.domain.findings import CheckResult
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.clock import Clock, SharedClock
@@ -53,20 +53,20 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.peer_events import PeerEvents
 from tocsin.node.processes.role import ProcessRole, SupervisorLink
 from tocsin.node.processes.siblings import SiblingTransport
-from tocsin.node.replication.hooks import NodeHooks
+from tocsin.node.replication.callbacks import NodeHooks
 from tocsin.node.serving import build_compat_config, check_readiness, make_server
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
 from tocsin.node.sso import make_sso
 from tocsin.node.telemetry import Telemetry
 from tocsin.node.tls import ServerTls
-from tocsin.services.access.sign_in import SignInService
+from tocsin.services.access.authentication import SignInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ChannelDependencies, Services, make_services
-from tocsin.services.jobs.expiry import JobExpiry
+from tocsin.services.jobs.one_off_expiry import JobExpiry
 from tocsin.services.jobs.timed_pauses import JobResumer
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.store_probe import StoreProbe
 from tocsin.store.migrations import HEAD as SCHEMA_REVISION

@@ -4,7 +4,7 @@ import sys
 
 import structlog
 
-from tocsin.domain.findings import Finding
+from tocsin.domain.doctor_findings import Finding
 from tocsin.node.settings import Settings
 
 log = structlog.stdlib.get_logger("tocsin")

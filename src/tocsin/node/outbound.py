@@ -3,13 +3,13 @@
 from collections.abc import Callable, Sequence
 
 from tocsin.channels.boards import BoardUpdater
+from tocsin.channels.database_outage import OutageReporter
 from tocsin.channels.notifier import ChannelNotifier
-from tocsin.channels.outage import OutageReporter
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.transport import TransportFactory
 from tocsin.delivery.auth.client import AuthenticatedClient
+from tocsin.delivery.connection_demand import ConnectionDemand
 from tocsin.delivery.deliver import HttpCaller
-from tocsin.delivery.demand import ConnectionDemand
 from tocsin.delivery.executors.amqp import AmqpExecutor
 from tocsin.delivery.executors.base import Executor
 from tocsin.delivery.executors.registry import ExecutorRouter
@@ -22,7 +22,7 @@ from tocsin.delivery.watchdog import PING_INTERVAL as WATCHDOG_EVERY
 from tocsin.delivery.watchdog import Watchdog
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Attempt
-from tocsin.engine.caller import NotStarted
+from tocsin.engine.caller_port import NotStarted
 from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import RESERVE
 from tocsin.engine.loop import MaintenanceTask
@@ -34,8 +34,8 @@ from tocsin.node.settings import Settings
 from tocsin.node.sqs_inputs import make_consumers
 from tocsin.node.sqs_settings import parse_inputs
 from tocsin.services.container import Services
-from tocsin.services.credentials.catalog import CredentialCatalog
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.credentials.cache import CredentialCatalog
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim, Store
 
 

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from starlette.types import ASGIApp
 
 from tocsin.api.context import CompatConfig, ReadinessCheck
-from tocsin.api.monitors import pings
+from tocsin.api.monitors import ping_urls
 from tocsin.api.server.base_path import BasePathMiddleware, base_path
-from tocsin.api.server.fast_path import FastPath
+from tocsin.api.server.ping_fast_path import FastPath
 from tocsin.api.server.request_metrics import MetricsMiddleware
 from tocsin.api.server.server import Config, Server
 from tocsin.engine.engine import Engine
@@ -21,8 +21,8 @@ from tocsin.node.open_files import api_connection_limit
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
-from tocsin.services.access.sign_in import SignInService
-from tocsin.services.monitors.pings import PingService
+from tocsin.services.access.authentication import SignInService
+from tocsin.services.monitors.ping_urls import PingService
 from tocsin.services.stats.store_probe import StoreProbe
 from tocsin.telemetry.metrics import Metrics
 
@@ -54,14 +54,16 @@ def make_server(
     shortcut = None
     # CORS headers and a log line for each request come from the application's layers.
     if ping_service is not None and not settings.cors_origins and settings.log_level != "debug":
-        handler = pings.PingMiddleware(
+        handler = ping_urls.PingMiddleware(
             api, ingest=ping_service.ingest, find_spec=ping_service.find_spec
         )
         respond = partial(api.measure_ping, handler.respond)
-        shortcut = FastPath(pings.PREFIX, respond, trusted=trusted)
+        shortcut = FastPath(ping_urls.PREFIX, respond, trusted=trusted)
     return Server(
         Config(
-            BasePathMiddleware(api, base, {*segments, pings.PREFIX.strip("/")}) if base else api,
+            BasePathMiddleware(api, base, {*segments, ping_urls.PREFIX.strip("/")})
+            if base
+            else api,
             ws="none",
             ssl_context_factory=None if tls is None else lambda _config, _default: tls.context,
             server_header=False,

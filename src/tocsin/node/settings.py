@@ -27,7 +27,7 @@ from pydantic_settings import (
 
 from tocsin.cluster.discovery import PeerDiscovery
 from tocsin.domain.calls.egress import EgressRules
-from tocsin.domain.calls.networks import is_loopback_host
+from tocsin.domain.calls.private_addresses import is_loopback_host
 from tocsin.domain.calls.proxy import ProxyRules
 from tocsin.domain.compat import NAMES as DIALECTS
 from tocsin.domain.credentials.model import IdentityGrants

@@ -7,12 +7,12 @@ from tocsin.delivery.auth.client import AuthenticatedClient
 from tocsin.delivery.queues.sqs import SqsQueue
 from tocsin.delivery.queues.sqs_consumer import SqsConsumer
 from tocsin.domain.access.audit import Actor
-from tocsin.domain.access.grants import Action, Grant, Role
+from tocsin.domain.access.permissions import Action, Grant, Role
 from tocsin.node.sqs_settings import parse_inputs
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import Services
-from tocsin.services.monitors.queued import ingest_message
-from tocsin.services.monitors.reports import QueuedMessage
+from tocsin.services.monitors.json_reports import QueuedMessage
+from tocsin.services.monitors.queue_reports import ingest_message
 
 
 def make_consumers(

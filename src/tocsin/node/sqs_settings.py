@@ -3,7 +3,7 @@
 import re
 from typing import NamedTuple
 
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE, is_namespace
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, is_namespace
 from tocsin.domain.extras import MissingExtra, require_extra
 from tocsin.node.setting_checks import split_commas
 

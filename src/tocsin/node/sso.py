@@ -4,12 +4,12 @@ from typing import TYPE_CHECKING
 
 import structlog
 
-from tocsin.domain.access.role_rules import parse_role_rules, why_never_matches
+from tocsin.domain.access.sso_role_rules import parse_role_rules, why_never_matches
 from tocsin.engine.clock import Clock
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
 from tocsin.node.sso_settings import parse_token_issuers
-from tocsin.services.access.sign_in import SignInService
+from tocsin.services.access.authentication import SignInService
 
 if TYPE_CHECKING:
     from tocsin.services.access.sso import SingleSignOn

@@ -5,8 +5,8 @@ from urllib.parse import urlsplit
 
 from pydantic import BaseModel, Field, model_validator
 
-from tocsin.domain.access.role_rules import admits_strangers, parse_role_rules
-from tocsin.domain.calls.networks import is_loopback_host
+from tocsin.domain.access.sso_role_rules import admits_strangers, parse_role_rules
+from tocsin.domain.calls.private_addresses import is_loopback_host
 from tocsin.node import setting_checks as checks
 from tocsin.node.setting_types import Duration
 

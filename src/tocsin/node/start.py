@@ -15,8 +15,8 @@ from typing import Any
 
 import structlog
 
+from tocsin.domain.doctor_findings import FindingReporter
 from tocsin.domain.errors import InvalidInput, StoreFull, StoreUnavailable, TocsinError
-from tocsin.domain.findings import FindingReporter
 from tocsin.engine.clock import SharedClock, SystemClock
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases

@@ -16,7 +16,7 @@ from tocsin.api.system.metrics import metrics_endpoint
 from tocsin.cluster.bus import Bus, ChangeEvent, ExecutionsChanged, JobsChanged
 from tocsin.delivery.traceparent import set_sampler
 from tocsin.domain.extras import require_extra
-from tocsin.engine.notifier import Notifier
+from tocsin.engine.notifier_port import Notifier
 from tocsin.node.listening import listen
 from tocsin.node.serving import serve_in_background
 from tocsin.node.settings import Settings

@@ -4,13 +4,13 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from tocsin.cluster.bus import Bus
-from tocsin.domain.access.grants import Action
 from tocsin.domain.access.keys import Rate
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.services.access.audit import AuditService
+from tocsin.services.access.cluster_members import MemberService
 from tocsin.services.access.keys import KeyService
-from tocsin.services.access.members import MemberService
 from tocsin.services.access.user_sessions import UserSessionService
 from tocsin.services.alerts.active_silences import ActiveSilenceService
 from tocsin.services.alerts.boards import BoardService
@@ -19,43 +19,43 @@ from tocsin.services.alerts.incident_retries import IncidentRetryService
 from tocsin.services.alerts.incident_timeline import IncidentTimelineService
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.alerts.quick_silences import QuickSilenceService
-from tocsin.services.alerts.rules import RuleService, SilenceService
+from tocsin.services.alerts.rules_and_silences import RuleService, SilenceService
 from tocsin.services.alerts.stats import AlertStatsService
 from tocsin.services.backfills.service import BackfillService
 from tocsin.services.calendars.service import CalendarService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.common.upgrades import UpgradeGuard
-from tocsin.services.credentials.catalog import CredentialCatalog
+from tocsin.services.common.upgrade_guard import UpgradeGuard
+from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.credentials.service import CredentialService
-from tocsin.services.executions.deferred import DeferredService
+from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.executions.retries import RetryService
 from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.service import HookService
 from tocsin.services.jobs.definitions import JobDefaults
-from tocsin.services.jobs.limits import LimitService
+from tocsin.services.jobs.namespace_limits import LimitService
 from tocsin.services.jobs.service import JobService
-from tocsin.services.jobs.trials import RequestRenderer, TrialCaller, TrialService
-from tocsin.services.monitors.ingest import ReportIngester
-from tocsin.services.monitors.pings import PingKeyLookup, PingService
-from tocsin.services.monitors.registration import RegistrationService
-from tocsin.services.monitors.reports import ReportService
+from tocsin.services.jobs.trial_calls import RequestRenderer, TrialCaller, TrialService
+from tocsin.services.monitors.json_reports import ReportService
+from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
+from tocsin.services.monitors.report_batching import ReportIngester
+from tocsin.services.monitors.self_registration import RegistrationService
 from tocsin.services.monitors.service import MonitorService
 from tocsin.services.pools.service import PoolService
 from tocsin.services.reliability.digests import DigestService
 from tocsin.services.reliability.service import ReliabilityService
 from tocsin.services.resources.draft import DraftStore, DraftVault, ResourceStore
-from tocsin.services.resources.owners import OwnerService
+from tocsin.services.resources.owner_records import OwnerService
 from tocsin.services.runners.enrolment import EnrolmentService
 from tocsin.services.runners.polls import RunnerPolls
 from tocsin.services.runners.registry import RunnerService
 from tocsin.services.runners.runs import CommandRunService
 from tocsin.services.runners.schedules import ScheduleService
 from tocsin.services.search.service import SearchService
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.service import SecretService
-from tocsin.services.secrets.vault import Vault
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.job_history import JobHistoryService
 from tocsin.services.stats.service import StatsService

@@ -20,7 +20,7 @@ from typing import Any, Literal, TypeAlias
 import structlog
 
 from tocsin.domain.errors import InvalidInput
-from tocsin.engine.outcomes import BATCH_EVENT, LogEvent
+from tocsin.engine.outcome_log import BATCH_EVENT, LogEvent
 from tocsin.telemetry.log_lines import console_line, json_line
 from tocsin.telemetry.log_writer import FileSink, LogWriter, StreamSink
 from tocsin.telemetry.tracing.logs import add_trace_ids

@@ -1,6 +1,6 @@
 import pytest
 
-from tests.chaos.replicated.scene import SETTINGS, at_own_addresses
+from tests.chaos.replicated.scenario import SETTINGS, at_own_addresses
 from tests.support.replicas import Replicas
 
 

@@ -13,7 +13,7 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.replicated.disks import restore_snapshot, slow_syncs, take_snapshots
-from tests.chaos.replicated.scene import (
+from tests.chaos.replicated.scenario import (
     SETTINGS,
     Scene,
     at_own_addresses,

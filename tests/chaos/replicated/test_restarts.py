@@ -9,7 +9,7 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.evidence import check_once
-from tests.chaos.replicated.scene import (
+from tests.chaos.replicated.scenario import (
     under_load,
     until,
     write,

@@ -6,12 +6,12 @@ import pytest
 
 from tests.simulation.components.installation import MINUTE, simulate
 from tocsin.domain.instant import format_instant
-from tocsin.services.jobs import expiry
+from tocsin.services.jobs import one_off_expiry
 
 
 @pytest.mark.parametrize("is_on", [True, pytest.param(False, marks=pytest.mark.exhaustive)])
 def test_finished_one_off_jobs_expire_if_the_setting_is_on(is_on, monkeypatch):
-    monkeypatch.setattr(expiry, "BATCH", 2)
+    monkeypatch.setattr(one_off_expiry, "BATCH", 2)
 
     async def story(site):
         async def names():

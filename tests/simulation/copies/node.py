@@ -12,7 +12,7 @@ from tests.support.virtual_loop import Process
 from tocsin.cluster.bus import Bus
 from tocsin.domain.errors import StoreError, StoreFull
 from tocsin.domain.instant import Millis
-from tocsin.engine.caller import CallCallback, CallResult
+from tocsin.engine.caller_port import CallCallback, CallResult
 from tocsin.engine.clock import SharedClock
 from tocsin.engine.engine import Engine
 from tocsin.engine.options import EngineOptions

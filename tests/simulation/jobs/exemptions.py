@@ -13,7 +13,9 @@ EXEMPTIONS = {
         "POST /calendars/{name}/rehearse",
         "POST /jobs/{ref}/backfills:preview",
     ],
-    "It makes the writes of the other operations: see api/test_plans.py.": ["POST /apply"],
+    "It makes the writes of the other operations: see api/resources/test_plan_and_apply.py.": [
+        "POST /apply"
+    ],
     "Workers send it, not users: see targets.py.": ["POST /runs/*"],
     "It concerns monitors or the delivery of messages: see the alert simulation.": [
         "* /monitors*",
@@ -38,9 +40,9 @@ EXEMPTIONS = {
     ],
     "It sends a copy of a result, and affects no run or alert.": ["Job*.notify_output"],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
-    "It has the effect of a trigger: see api/test_hooks.py.": ["POST /hooks/*"],
+    "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
-    "It only supplies dates, as `closed` does: see api/test_calendars.py.": [
+    "It only supplies dates, as `closed` does: see api/calendars/test_calendars.py.": [
         "POST /calendars/{name}/refresh",
         *(f"CalendarIn.{field}" for field in ("country", "region", "market", "import_text")),
     ],

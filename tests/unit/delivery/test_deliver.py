@@ -38,10 +38,10 @@ from tocsin.domain.executions.model import (
 )
 from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
-from tocsin.engine.caller import CallResult, NotStarted
+from tocsin.engine.caller_port import CallResult, NotStarted
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.service import SecretService
-from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import Claim
 
 ANSWER = b"HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 6\r\n\r\nabcdef"

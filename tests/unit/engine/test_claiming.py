@@ -13,14 +13,14 @@ from tests.support.engine_lab import INCARNATION, Bench, play, target_job, turns
 from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import ExecutionsChanged, JobsChanged
-from tocsin.domain.claims.planning import apply_overlap_policy
+from tocsin.domain.claims.misfire_and_overlap import apply_overlap_policy
 from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.engine.claim_loops import BATCH, SMALL_BATCH, DueClaimLoop, PrefetchLoop
+from tocsin.engine.claim_recovery import ClaimReconciler
 from tocsin.engine.claiming import BUFFER_BATCH, Claimer, ClaimOutcome
-from tocsin.engine.reconciler import ClaimReconciler
 from tocsin.store.port import ClaimRequest, ClaimResult, Planner
 
 ALLOW = {"overlap": Overlap.ALLOW}

@@ -12,7 +12,7 @@ from tests.support.engine_lab import INCARNATION, ManualClock, play, target_job,
 from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import StoreError, StoreUnavailable
 from tocsin.domain.executions.model import Execution, State
 from tocsin.engine.lease import Lease

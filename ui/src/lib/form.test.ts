@@ -86,7 +86,7 @@ describe("the form of a job", () => {
     expect(definition).toEqual(merged(found.definition, expected));
   });
 
-  // tests/api/test_job_fields.py checks that FULL has every declared field.
+  // tests/api/jobs/test_fields.py checks that FULL has every declared field.
   it("holds every field of a job", () => {
     const { definition } = definitionFrom(jobToForm(read(FULL), isSimple));
     expect(JSON.parse(stringify(definition) ?? "")).toEqual(FULL);

@@ -11,15 +11,15 @@ from starlette.responses import StreamingResponse
 
 from tocsin.api.access.schemas import AuditPage, audit_json
 from tocsin.api.auth.authenticator import get_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
+from tocsin.api.http.csv_cells import escape_csv_cell
 from tocsin.api.http.openapi import NDJSON, response_docs
 from tocsin.api.http.paging import id_cursor, read_id_cursor
 from tocsin.api.http.parameters import AuditParameters, read_instant
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.api.http.spreadsheet import escape_csv_cell
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.store.port import AuditQuery
 

@@ -4,14 +4,14 @@ from fastapi import FastAPI, Request, Response
 
 from tocsin.api.access.schemas import KeyCreatedOut, KeyOut, KeyPage, key_json
 from tocsin.api.auth.authenticator import scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import encode_cursor, read_key_cursor
 from tocsin.api.http.parameters import KeyRef, PageParameters
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.services.access.key_schemas import KeyIn, RotateIn
 from tocsin.services.access.keys import KeyWithSecret
 

@@ -10,12 +10,12 @@ from tocsin.api.access.schemas import NamespacePage
 from tocsin.api.alerts.render import incident_json
 from tocsin.api.alerts.schemas import IncidentOut
 from tocsin.api.auth.authenticator import Caller, get_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import page_schema
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE, Action
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, Action
 from tocsin.domain.instant import HOUR
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.monitors.model import Health

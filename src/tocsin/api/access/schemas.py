@@ -9,8 +9,8 @@ from typing_extensions import TypedDict
 from tocsin.api.auth.authenticator import Caller
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.access.grants import Action
 from tocsin.domain.access.keys import ApiKey, KeyStatus
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import Millis, format_instant, format_optional
 
 RoleOut = Literal["viewer", "operator", "editor", "admin"]

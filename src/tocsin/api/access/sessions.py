@@ -6,7 +6,7 @@ from tocsin.api.access.namespaces import accessible_namespaces
 from tocsin.api.access.schemas import SessionOut, session_json
 from tocsin.api.auth.authenticator import Caller, get_caller
 from tocsin.api.auth.cookies import COOKIE, set_cookie
-from tocsin.api.auth.permissions import public_route, requires_key
+from tocsin.api.auth.route_requirements import public_route, requires_key
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import CSRF, request_docs, response_docs

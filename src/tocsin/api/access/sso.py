@@ -13,7 +13,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import check_same_origin, get_client_address, sso_error_to_http
 from tocsin.api.auth.cookies import COOKIE, read_cookie, set_cookie
-from tocsin.api.auth.permissions import public_route
+from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs

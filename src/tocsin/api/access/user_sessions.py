@@ -8,13 +8,13 @@ from typing_extensions import TypedDict
 
 from tocsin.api.access.schemas import KeyOut, key_json
 from tocsin.api.auth.authenticator import scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.services.access.user_sessions import EndSessionsIn
 

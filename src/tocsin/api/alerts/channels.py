@@ -15,14 +15,14 @@ from tocsin.api.alerts.schemas import (
     TestOut,
 )
 from tocsin.api.auth.authenticator import scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.paging import id_cursor, read_id_cursor
 from tocsin.api.http.parameters import PageParameters
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.resources.documents import DocumentRef, add_document_routes
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.services.alerts.schemas import ChannelIn
 from tocsin.store.port.documents import Document, DocumentKind
 

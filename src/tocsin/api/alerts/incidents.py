@@ -15,7 +15,7 @@ from tocsin.api.alerts.schemas import (
     IncidentTimelineOut,
 )
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.schemas import RetriesOut
 from tocsin.api.http.body import read_optional_json
@@ -24,7 +24,7 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import DEFAULT_LIMIT, id_cursor, read_id_cursor
 from tocsin.api.http.parameters import CursorText, Limit
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import Severity
 from tocsin.services.alerts.incident_retries import IncidentRetriesIn
 from tocsin.store.port.alerts import IncidentView

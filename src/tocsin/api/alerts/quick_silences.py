@@ -9,13 +9,13 @@ from pydantic import BaseModel, Field
 from tocsin.api.alerts.render import active_silence_json, silence_json
 from tocsin.api.alerts.schemas import ActiveSilenceList, SilenceList, SilenceOut
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.resources.documents import DocumentRef
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.services.alerts.quick_silences import QuickSilenceIn

@@ -7,7 +7,7 @@ from typing import Any
 from tocsin.api.resources.documents import document_json
 from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject, measure_downtime
-from tocsin.domain.alerts.policy import FOREVER
+from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.secrets.text_masking import mask_credentials

@@ -12,22 +12,22 @@ from starlette.requests import Request
 
 from tocsin.api.auth.cookies import COOKIE, read_cookie
 from tocsin.api.auth.failure_limiter import AuthFailureLimiter
-from tocsin.api.auth.permissions import RoutePermission
-from tocsin.api.http.problems import RequestRejected
+from tocsin.api.auth.route_requirements import RoutePermission
+from tocsin.api.http.error_responses import RequestRejected
 from tocsin.domain.access.audit import ANONYMOUS
-from tocsin.domain.access.grants import (
+from tocsin.domain.access.keys import ApiKey, Session
+from tocsin.domain.access.permissions import (
     ALL_NAMESPACES,
     DEFAULT_NAMESPACE,
     UNLIMITED,
     Grant,
     is_namespace,
 )
-from tocsin.domain.access.keys import ApiKey, Session
-from tocsin.domain.access.users import User
+from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Forbidden, InvalidInput, NotFound, StoreError
 from tocsin.domain.value import Value
+from tocsin.services.access.authentication import NewSession, SignInService, csrf_token
 from tocsin.services.access.key_schemas import MAX_SECRET
-from tocsin.services.access.sign_in import NewSession, SignInService, csrf_token
 from tocsin.services.access.sso_errors import InvalidToken, NoRole, SsoError
 from tocsin.services.common.scope import CallerScope, ScopedService
 

@@ -7,7 +7,7 @@ from starlette.requests import Request
 from starlette.types import ASGIApp, Receive, Scope, Send
 
 from tocsin.api.auth.authenticator import SAFE_METHODS
-from tocsin.api.http.problems import problem_response
+from tocsin.api.http.error_responses import problem_response
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.errors import StoreError
 

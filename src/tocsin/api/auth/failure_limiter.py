@@ -6,7 +6,7 @@ from collections import OrderedDict
 from collections.abc import Callable
 
 from tocsin.api.auth.addresses import client_network
-from tocsin.api.auth.rates import RateCounters
+from tocsin.api.auth.rate_limit_counters import RateCounters
 
 FREE_FAILURES = 10
 """Consecutive failures allowed before throttling."""

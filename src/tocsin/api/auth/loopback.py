@@ -9,8 +9,8 @@ from tocsin.api.auth.authenticator import (
     check_permission,
     check_same_origin,
 )
-from tocsin.api.auth.permissions import RoutePermission
-from tocsin.api.http.problems import RequestRejected
+from tocsin.api.auth.route_requirements import RoutePermission
+from tocsin.api.http.error_responses import RequestRejected
 
 _FORWARDED = frozenset({b"forwarded", b"via", b"x-forwarded-for", b"x-real-ip"})
 _LOOPBACK_NAMES = frozenset({"localhost", "127.0.0.1", "[::1]"})

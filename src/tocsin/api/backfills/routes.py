@@ -3,7 +3,7 @@
 from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.backfills.schemas import (
     BackfillList,
     BackfillOut,
@@ -17,7 +17,7 @@ from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.services.backfills.schemas import BackfillIn
 

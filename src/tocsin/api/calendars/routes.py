@@ -8,7 +8,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
@@ -16,7 +16,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.jobs.rehearsals import MAX_NAMED_JOBS, RehearsalOut
 from tocsin.api.resources.documents import DocumentRef, add_document_routes
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.model import (
     Calendar,
     calendar_definition,

@@ -6,7 +6,7 @@ from typing import Any
 import orjson
 from fastapi import APIRouter, Request, Response
 
-from tocsin.api.auth.permissions import public_route, requires
+from tocsin.api.auth.route_requirements import public_route, requires
 from tocsin.api.compat.jobs import (
     DialectJobs,
     ExecutionStage,
@@ -20,7 +20,7 @@ from tocsin.api.compat.jobs import (
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.calls.placeholders import escape_placeholders
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis, format_instant, format_optional

@@ -8,7 +8,7 @@ from typing import Any, TypeAlias
 import orjson
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from tocsin.api.http.problems import MEDIA_TYPE
+from tocsin.api.http.error_responses import MEDIA_TYPE
 from tocsin.api.http.responses import JSON
 from tocsin.domain.compat import ROOT
 from tocsin.domain.errors import InvalidInput

@@ -8,7 +8,7 @@ from typing import Any
 from fastapi import APIRouter, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import public_route, requires
+from tocsin.api.auth.route_requirements import public_route, requires
 from tocsin.api.compat.error_format import simple_error_body
 from tocsin.api.compat.jobs import (
     DialectJobs,
@@ -24,7 +24,7 @@ from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.render import execution_duration_ms
 from tocsin.api.http.responses import json_response
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.calls.placeholders import escape_placeholders
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import DAY, Millis, format_instant

@@ -18,7 +18,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.services.common.versions import VersionCondition
+from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.monitors.names import derive_name
 from tocsin.store.port import ExecutionQuery, JobQuery, JobSort, JobView
 

@@ -6,13 +6,13 @@ from typing import Any
 
 from fastapi import APIRouter, Request, Response
 
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.compat.error_format import simple_error_body
 from tocsin.api.compat.jobs import DialectJobs, unescape_literal
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.calls.placeholders import escape_placeholders
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import State

@@ -9,14 +9,14 @@ from starlette.types import Receive, Send
 from starlette.types import Scope as AsgiScope
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.events.log import TYPES, EventSubscription, VisibilityCheck, parse_event_types
+from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.http.openapi import LAST_EVENT_ID, request_docs, response_docs
 from tocsin.api.http.parameters import EventParameters
-from tocsin.api.http.problems import RequestRejected
 from tocsin.api.http.routing import reauthorize
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput
 from tocsin.services.common.scope import CallerScope
 

@@ -7,7 +7,7 @@ from typing import Annotated, cast
 from fastapi import FastAPI, Query, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.executions.render import execution_json, open_attempt_json, output_json
 from tocsin.api.executions.schemas import ExecutionOut, ExecutionPage, OutputOut, RetriesOut
@@ -32,7 +32,7 @@ from tocsin.api.jobs.schemas import JobStatusOut
 from tocsin.api.pools.render import pool_wait_json
 from tocsin.api.system.render import job_stats_json
 from tocsin.api.system.schemas import JobStatsOut
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.services.executions.retries import RetriesIn
 from tocsin.services.executions.retry_scheduler import BulkRetryResult

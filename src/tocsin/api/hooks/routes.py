@@ -9,17 +9,17 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_client_address, scoped_to_caller
-from tocsin.api.auth.permissions import public_route, requires
-from tocsin.api.auth.rates import RateCounters
+from tocsin.api.auth.rate_limit_counters import RateCounters
+from tocsin.api.auth.route_requirements import public_route, requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes
+from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import JobRef
-from tocsin.api.http.problems import RequestRejected
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import LazyRoute
 from tocsin.api.http.schemas import Instant
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.hooks.model import HOOK_PATH
 from tocsin.domain.instant import format_instant

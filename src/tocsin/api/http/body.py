@@ -8,7 +8,7 @@ import orjson
 from starlette.requests import Request
 
 from tocsin.api.http.duplicate_keys import reject_duplicate_keys
-from tocsin.api.http.problems import RequestRejected
+from tocsin.api.http.error_responses import RequestRejected
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.json_errors import explain_json_error, locate_decode_error
 

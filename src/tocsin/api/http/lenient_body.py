@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 from starlette.requests import ClientDisconnect, Request
 
 from tocsin.api.http.body import is_body_read, parse_json, read_bytes
-from tocsin.api.http.problems import RequestRejected
+from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.domain.errors import InvalidInput
 from tocsin.services.common.validation import validate_input

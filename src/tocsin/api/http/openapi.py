@@ -11,8 +11,8 @@ from fastapi.routing import APIRoute
 from pydantic import TypeAdapter
 
 from tocsin.api.auth.cookies import COOKIE
-from tocsin.api.auth.permissions import RoutePermission, get_route_permission
-from tocsin.api.http.problems import MEDIA_TYPE
+from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
+from tocsin.api.http.error_responses import MEDIA_TYPE
 from tocsin.api.http.schemas import Problem
 from tocsin.services.jobs import schemas as job_schemas
 

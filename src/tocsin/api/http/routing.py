@@ -15,11 +15,11 @@ from starlette.routing import Match, compile_path
 from starlette.types import Scope
 
 from tocsin.api.auth.authenticator import Authenticator, set_caller
-from tocsin.api.auth.permissions import RoutePermission, get_route_permission
+from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
+from tocsin.api.http.error_responses import RequestRejected, handle_exception
 from tocsin.api.http.lenient_body import warn_of_unread_body
-from tocsin.api.http.problems import RequestRejected, handle_exception
 from tocsin.api.http.warnings import add_warning_header, warn
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
 
 _WARNING_ATTRIBUTE = "tocsin_undeclared_parameters"

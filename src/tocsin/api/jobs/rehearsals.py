@@ -7,16 +7,16 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant
-from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.examples import REHEARSAL
+from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.routes import PREFIX
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.rehearsal import Kind
 from tocsin.services.jobs.rehearsals import RehearsalIn, RehearsalService
 

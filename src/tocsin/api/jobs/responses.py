@@ -6,7 +6,7 @@ from collections.abc import Mapping
 import orjson
 from starlette.responses import Response
 
-from tocsin.api.http.conditions import etag
+from tocsin.api.http.conditional_requests import etag
 from tocsin.api.http.responses import JSON, replay_headers
 from tocsin.api.jobs.render import job_json
 from tocsin.services.jobs.creation import SavedBatch

@@ -3,10 +3,10 @@
 from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import is_ndjson, mark_body_read, parse_json, read_json, read_json_bytes
-from tocsin.api.http.conditions import is_create_only, parse_if_match, prefers_minimal
+from tocsin.api.http.conditional_requests import is_create_only, parse_if_match, prefers_minimal
 from tocsin.api.http.lenient_body import read_lenient
 from tocsin.api.http.notes import note_docs, read_note, select_note
 from tocsin.api.http.openapi import (
@@ -25,14 +25,14 @@ from tocsin.api.http.paging import encode_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobFilterQuery, JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import ignore_fields, warn
-from tocsin.api.jobs.batching import tune_for_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
-from tocsin.api.jobs.lines import JOB_LINES, JobLineOut
+from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.render import job_json
 from tocsin.api.jobs.responses import batch_response, job_response
 from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
-from tocsin.domain.access.grants import Action
+from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.instants import read_instant

@@ -15,18 +15,18 @@ from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 
 from tocsin.api.http.body import parse_line
-from tocsin.api.http.lines import LineSplitter
-from tocsin.api.http.openapi import NDJSON
-from tocsin.api.http.problems import (
+from tocsin.api.http.error_responses import (
     RequestRejected,
     error_response,
     handle_exception,
     problem_response,
 )
+from tocsin.api.http.lines import LineSplitter
+from tocsin.api.http.openapi import NDJSON
 from tocsin.api.http.routing import reauthorize
-from tocsin.api.jobs.batching import tune_for_batch
-from tocsin.api.jobs.lines import render_created_line
-from tocsin.domain.access.grants import Action
+from tocsin.api.jobs.interpreter_tuning import tune_for_batch
+from tocsin.api.jobs.stream_results import render_created_line
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.stream import JobStream, Outcome, ReplayedJob, StreamLine

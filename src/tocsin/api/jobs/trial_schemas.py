@@ -7,7 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.executions.schemas import AttemptOut
 from tocsin.domain.jobs.codec import attempts_to_json
-from tocsin.services.jobs.trials import RedactedRequest, SentRequest, Trial
+from tocsin.services.jobs.trial_calls import RedactedRequest, SentRequest, Trial
 
 
 class RequestHeaderOut(TypedDict):

@@ -6,10 +6,10 @@ from fastapi import FastAPI, Request, Response
 from prometheus_client.core import GaugeMetricFamily, Metric
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.monitors.model import Health
 from tocsin.store.port.monitors import MonitorQuery, MonitorSort, MonitorWithState
 from tocsin.telemetry.metrics import render_families

@@ -8,7 +8,7 @@ from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.monitors.state import Report, Transition
-from tocsin.services.monitors.registration import RegisteredProgram, read_details, status_name
+from tocsin.services.monitors.self_registration import RegisteredProgram, read_details, status_name
 from tocsin.store.port.monitors import HealthCount, MonitorWithState
 
 

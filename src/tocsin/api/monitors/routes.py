@@ -7,10 +7,10 @@ from fastapi.responses import PlainTextResponse
 from pydantic import BaseModel, Field
 
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
-from tocsin.api.http.conditions import parse_if_match
+from tocsin.api.http.conditional_requests import parse_if_match
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.paging import (
@@ -39,6 +39,7 @@ from tocsin.api.monitors.render import (
     report_json,
     transition_json,
 )
+from tocsin.api.monitors.report_source import identify_sender
 from tocsin.api.monitors.schemas import (
     HealthCountOut,
     MonitorOut,
@@ -46,9 +47,8 @@ from tocsin.api.monitors.schemas import (
     ReportPage,
     TransitionPage,
 )
-from tocsin.api.monitors.source import identify_sender
 from tocsin.api.resources.documents import DryRunQuery
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.monitors.model import Health
 from tocsin.services.common.instants import require_instant
 from tocsin.services.common.validation import validate_input

@@ -6,7 +6,7 @@ from typing import Annotated, Any
 from fastapi import FastAPI, Query, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import response_docs
@@ -14,7 +14,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.pools.render import pool_entry_json
 from tocsin.api.pools.schemas import PoolList, PoolOut, PoolPurgeOut, PoolQueueOut
 from tocsin.api.resources.documents import DocumentRef, add_document_routes, document_json
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_optional
 from tocsin.services.pools.schemas import PoolIn
 from tocsin.services.pools.service import PoolService, state_json

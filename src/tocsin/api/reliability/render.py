@@ -5,7 +5,7 @@ import io
 from collections.abc import Iterator
 from functools import lru_cache
 
-from tocsin.api.http.spreadsheet import escape_csv_cell
+from tocsin.api.http.csv_cells import escape_csv_cell
 from tocsin.domain.reliability.codec import (
     COMPARED,
     StatValues,

@@ -8,7 +8,7 @@ from fastapi import FastAPI, Request, Response
 
 from tocsin.api.alerts import examples
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import json_response
@@ -22,7 +22,7 @@ from tocsin.api.reliability.schemas import (
     ReportParameters,
 )
 from tocsin.api.resources.documents import add_document_routes, document_json
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import format_instant
 from tocsin.domain.reliability.digest import Frequency, send_time

@@ -7,19 +7,19 @@ from fastapi import FastAPI, Path, Query, Request, Response
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import RoutePermission, requires
+from tocsin.api.auth.route_requirements import RoutePermission, requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
-from tocsin.api.http.conditions import parse_if_match
+from tocsin.api.http.conditional_requests import parse_if_match
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant
 from tocsin.api.http.warnings import warn
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.domain.resources.kinds import plural
 from tocsin.services.common.documents import DocumentService
-from tocsin.services.resources.breakage import list_broken_users
+from tocsin.services.resources.broken_references import list_broken_users
 from tocsin.services.resources.handlers import make_handlers
 from tocsin.store.port.documents import Document, DocumentKind
 

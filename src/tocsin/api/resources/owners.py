@@ -9,7 +9,7 @@ from pydantic import Field
 from tocsin.api.context import ApiContext
 from tocsin.api.http.schemas import page_schema
 from tocsin.api.resources.documents import DocumentOut, add_document_routes
-from tocsin.services.resources.owners import OwnerIn
+from tocsin.services.resources.owner_records import OwnerIn
 from tocsin.store.port.documents import DocumentKind
 
 OWNER: Mapping[str, Any] = {

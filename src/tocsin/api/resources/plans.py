@@ -10,19 +10,19 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
+from tocsin.api.http.error_responses import error_response
 from tocsin.api.http.openapi import request_docs, response_docs
-from tocsin.api.http.problems import error_response
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Problem, page_schema
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.resources.kinds import KINDS, plural
 from tocsin.services.common.validation import validate_input
 from tocsin.services.resources.export import export_resources
-from tocsin.services.resources.planner import Plan, Planner
+from tocsin.services.resources.plan_and_apply import Plan, Planner
 from tocsin.services.resources.schemas import ApplyIn, PlanIn
 from tocsin.services.resources.steps import Step, StepAction, cooperatively
 

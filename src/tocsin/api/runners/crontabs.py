@@ -8,7 +8,7 @@ from fastapi import FastAPI, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.permissions import public_route
+from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.responses import json_response

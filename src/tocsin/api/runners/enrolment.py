@@ -13,14 +13,14 @@ from tocsin.api.auth.authenticator import (
     scoped_to_caller,
     unauthorized_error,
 )
-from tocsin.api.auth.permissions import public_route, requires
+from tocsin.api.auth.route_requirements import public_route, requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.runners import protocol
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.services.common.validation import validate_input
 from tocsin.services.runners.enrolment import EnrolmentToken, EnrolmentTokenIn

@@ -16,7 +16,7 @@ from starlette.requests import ClientDisconnect
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_client_address, read_api_key, unauthorized_error
-from tocsin.api.auth.permissions import public_route
+from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response

@@ -7,15 +7,15 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
-from tocsin.api.http.conditions import parse_if_match
+from tocsin.api.http.conditional_requests import parse_if_match
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.domain.runners.instances import clone_hosts
 from tocsin.domain.runners.model import Runner

@@ -8,12 +8,12 @@ from pydantic import BaseModel, Field
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_caller
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import page_schema
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import SubjectKind
 
 

@@ -5,10 +5,10 @@ from typing import Annotated, TypeAlias
 from fastapi import FastAPI, Path, Query, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json, read_optional_json
-from tocsin.api.http.conditions import parse_if_match
+from tocsin.api.http.conditional_requests import parse_if_match
 from tocsin.api.http.openapi import IF_MATCH, request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.secrets.schemas import (
@@ -20,7 +20,7 @@ from tocsin.api.secrets.schemas import (
     secret_json,
     signing_json,
 )
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.services.secrets.schemas import RotationIn, SecretIn
 from tocsin.services.secrets.service import SecretService
 

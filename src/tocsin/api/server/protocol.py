@@ -13,7 +13,7 @@ import httptools
 from uvicorn.protocols.http.httptools_impl import HttpToolsProtocol, RequestResponseCycle
 
 from tocsin.api.auth.addresses import unmap_ipv4
-from tocsin.api.server.fast_path import FastPath
+from tocsin.api.server.ping_fast_path import FastPath
 from tocsin.api.server.transport import CoalescingTransport
 
 CHUNK_SIZE: Final = 8_192

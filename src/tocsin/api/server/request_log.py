@@ -8,8 +8,8 @@ import structlog
 from starlette.requests import ClientDisconnect
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from tocsin.api.http.problems import internal_error_response
-from tocsin.api.server.headers import security_headers
+from tocsin.api.http.error_responses import internal_error_response
+from tocsin.api.server.security_headers import security_headers
 from tocsin.domain.deferred.report_token import REPORT_PATH
 from tocsin.domain.secrets.text_masking import mask_credentials
 

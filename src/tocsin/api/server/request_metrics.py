@@ -5,7 +5,7 @@ from time import perf_counter
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from tocsin.api.server.fast_path import StaticResponse
+from tocsin.api.server.ping_fast_path import StaticResponse
 from tocsin.api.server.route_labels import PING_ROUTE, RouteLabels, method_label
 from tocsin.telemetry.api_metrics import ApiMetrics
 

@@ -8,7 +8,7 @@ from typing import Any
 from fastapi import FastAPI, routing
 from starlette.types import Scope
 
-from tocsin.api.monitors.pings import PREFIX as PING_PREFIX
+from tocsin.api.monitors.ping_urls import PREFIX as PING_PREFIX
 
 PING_ROUTE = PING_PREFIX + "{id}"
 UNMATCHED = "unmatched"

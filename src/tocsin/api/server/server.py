@@ -18,7 +18,7 @@ import structlog
 import uvicorn
 
 from tocsin.api.auth.addresses import client_network, unmap_ipv4
-from tocsin.api.server.fast_path import FastPath
+from tocsin.api.server.ping_fast_path import FastPath
 from tocsin.api.server.protocol import BoundedHttpProtocol
 
 log = structlog.stdlib.get_logger("tocsin.api")

@@ -4,7 +4,7 @@ import asyncio
 
 from fastapi import FastAPI, Request, Response
 
-from tocsin.api.auth.permissions import public_route
+from tocsin.api.auth.route_requirements import public_route
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes
 from tocsin.api.http.openapi import response_docs

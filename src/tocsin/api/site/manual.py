@@ -12,7 +12,7 @@ from fastapi import FastAPI
 from starlette.requests import Request
 from starlette.responses import Response
 
-from tocsin.api.http.problems import RequestRejected
+from tocsin.api.http.error_responses import RequestRejected
 
 if TYPE_CHECKING:
     from markdown_it.token import Token

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from fastapi import FastAPI, Response
 
-from tocsin.api.auth.permissions import public_route
+from tocsin.api.auth.route_requirements import public_route
 
 PATH = "/tocsin.pyz"
 

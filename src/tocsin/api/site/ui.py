@@ -15,7 +15,7 @@ from starlette.requests import Request
 from starlette.responses import Response
 
 from tocsin.api.http.accept import prefers_html
-from tocsin.api.http.problems import RequestRejected
+from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.server.base_path import base_path
 
 PAGES = (

@@ -3,7 +3,7 @@
 from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import (
@@ -22,7 +22,7 @@ from tocsin.api.stats.timeline_schemas import (
     job_timelines_json,
     timeline_json,
 )
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import DAY, HOUR, Millis
 

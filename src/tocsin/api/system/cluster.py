@@ -5,15 +5,15 @@ from typing import Annotated
 from fastapi import FastAPI, Path, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.api.system.cluster_schemas import EXAMPLE, ClusterOut, cluster_json
 from tocsin.api.system.replication_schemas import MemberOut
-from tocsin.domain.access.grants import Action
-from tocsin.services.access.members import MemberIn
+from tocsin.domain.access.permissions import Action
+from tocsin.services.access.cluster_members import MemberIn
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:

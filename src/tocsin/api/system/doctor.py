@@ -7,13 +7,13 @@ from fastapi import FastAPI, Request, Response
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.permissions import requires
+from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_optional_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import SECOND, format_instant
 from tocsin.services.common.validation import STRICT, validate_input
 

@@ -4,10 +4,10 @@ import asyncio
 
 from fastapi import Request, Response
 
-from tocsin.api.auth.permissions import public_route, requires
+from tocsin.api.auth.route_requirements import public_route, requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.routing import Handler
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import StoreError
 from tocsin.telemetry.metrics import CONTENT_TYPE, merge_metrics
 

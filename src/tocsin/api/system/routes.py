@@ -5,7 +5,7 @@ import asyncio
 from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope
-from tocsin.api.auth.permissions import public_route, requires
+from tocsin.api.auth.route_requirements import public_route, requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import StatsParameters, read_step, read_window
@@ -13,7 +13,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.system.metrics import MetricsText, metrics_endpoint
 from tocsin.api.system.render import stats_json
 from tocsin.api.system.schemas import HealthOut, ReadyOut, StatsOut
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import StoreError
 from tocsin.services.stats.service import HEALTH_WINDOW

@@ -25,7 +25,7 @@ from tocsin.cli.display.output import (
 from tocsin.cli.jobs.definition import without_none
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_namespaces
-from tocsin.domain.access.grants import GRANTABLE_ACTIONS, Action, Role
+from tocsin.domain.access.permissions import GRANTABLE_ACTIONS, Action, Role
 from tocsin.domain.errors import InvalidInput, TocsinError
 
 if TYPE_CHECKING:

@@ -16,7 +16,7 @@ from tocsin.cli.display.terminal import discard_output, sanitize
 from tocsin.cli.jobs.parameters import complete_job_names
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import ApiError
-from tocsin.domain.executions.terminal import plain_text
+from tocsin.domain.executions.terminal_output import plain_text
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client

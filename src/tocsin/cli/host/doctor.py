@@ -11,7 +11,7 @@ from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import DetailView, Item, print_json, print_line, single_line
 from tocsin.cli.remote.api import connect
-from tocsin.domain.findings import CheckResult, Finding
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.instant import SECOND, parse_instant
 
 MAX_CLOCK_OFFSET = 5 * SECOND

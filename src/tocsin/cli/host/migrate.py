@@ -7,8 +7,8 @@ import typer
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.common.parameters import ServerDatabase
 from tocsin.cli.display.output import print_note
+from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import InvalidInput, TocsinError
-from tocsin.domain.findings import Finding
 
 
 def migrate(

@@ -24,7 +24,7 @@ def backup(
     file: Annotated[Path, typer.Argument(help="The new file.")], database: ServerDatabase = None
 ) -> None:
     """Back up a SQLite database while nodes run, and verify the backup."""
-    from tocsin.store.sqlite.upkeep import back_up, format_mib
+    from tocsin.store.sqlite.backup_and_compaction import back_up, format_mib
 
     settings, path = _sqlite_database(
         database,
@@ -45,7 +45,7 @@ def backup(
 def compact(database: ServerDatabase = None) -> None:
     """Shrink a SQLite file after history was deleted."""
     from tocsin.node.databases import is_replica
-    from tocsin.store.sqlite import upkeep
+    from tocsin.store.sqlite import backup_and_compaction as upkeep
 
     settings, path = _sqlite_database(
         database,

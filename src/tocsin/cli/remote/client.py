@@ -20,7 +20,7 @@ from tocsin.cli.remote.short_ids import expand_id, find_short_id, is_short_id
 from tocsin.cli.remote.similar_names import suggest_similar_names
 from tocsin.client._sync.transport import API, Transport
 from tocsin.client.found import find_server
-from tocsin.domain.calls.networks import is_loopback_host
+from tocsin.domain.calls.private_addresses import is_loopback_host
 
 CONNECT_TIMEOUT = 5.0
 

@@ -10,11 +10,11 @@ import structlog
 
 from tocsin.delivery.auth.tokens import REJECTION_PAUSE, Send
 from tocsin.delivery.aws_errors import find_error_code
-from tocsin.delivery.credentials import MissingSecret, resolve_secret_values
 from tocsin.delivery.http import CallFailed, HttpOutcome, HttpRequest
 from tocsin.delivery.http.outcome import build_outcome
-from tocsin.delivery.http.trace import CallTrace
+from tocsin.delivery.http.timings import CallTrace
 from tocsin.delivery.http.url import parse_url
+from tocsin.delivery.secret_insertion import MissingSecret, resolve_secret_values
 from tocsin.domain.credentials.model import Credential, CredentialType, CredentialUse
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.domain.extras import MissingExtra
@@ -22,8 +22,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.engine.clock import Clock
-from tocsin.services.credentials.catalog import CredentialCatalog
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.credentials.cache import CredentialCatalog
+from tocsin.services.secrets.cache import Vault
 
 if TYPE_CHECKING:
     from tocsin.delivery.auth.session import CredentialSession

@@ -15,7 +15,7 @@ from tocsin.delivery.auth.oauth2 import bearer_token, request_token
 from tocsin.delivery.auth.tokens import FETCH_TIMEOUT, Send, Token, load_node_identity
 from tocsin.delivery.http import CallFailed
 from tocsin.domain.credentials.model import Credential
-from tocsin.services.credentials.keys import parse_service_account
+from tocsin.services.credentials.certificates import parse_service_account
 
 DEFAULT_SCOPES = ("https://www.googleapis.com/auth/cloud-platform",)
 _ASSERTION_AUDIENCE = "https://oauth2.googleapis.com/token"

@@ -27,7 +27,11 @@ from tocsin.domain.credentials.model import SECRET_FIELDS, Credential
 from tocsin.domain.instant import DAY, format_instant
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.engine.clock import Clock
-from tocsin.services.credentials.keys import check_keys, parse_certificates, parse_private_key
+from tocsin.services.credentials.certificates import (
+    check_keys,
+    parse_certificates,
+    parse_private_key,
+)
 
 log = structlog.stdlib.get_logger("tocsin.credentials")
 

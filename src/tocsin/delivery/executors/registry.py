@@ -2,9 +2,9 @@
 
 from collections.abc import Callable, Sequence
 
-from tocsin.delivery.credentials import MissingSecret, resolve_secret_values
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.executors.log import LogExecutor
+from tocsin.delivery.secret_insertion import MissingSecret, resolve_secret_values
 from tocsin.domain.credentials.model import CAPABILITY
 from tocsin.domain.deferred.settings import DEFERRED_CAPABILITY
 from tocsin.domain.executions.model import Attempt, ErrorKind
@@ -12,9 +12,9 @@ from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.engine.caller import Caller, CallResult, NotStarted
+from tocsin.engine.caller_port import Caller, CallResult, NotStarted
 from tocsin.engine.clock import Clock
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim
 
 EXECUTORS: list[Executor] = [LogExecutor()]

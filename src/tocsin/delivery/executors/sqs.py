@@ -16,7 +16,7 @@ from tocsin.domain.extras import is_installed
 from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.sqs import STANDARD_ATTRIBUTES, SqsTarget
-from tocsin.engine.caller import NotStarted
+from tocsin.engine.caller_port import NotStarted
 from tocsin.store.port import Claim
 
 MAX_ERROR = 500

@@ -8,10 +8,10 @@ See docs/internals/design.md for the rationale.
 """
 
 from tocsin.delivery.http.client import HttpClient
+from tocsin.delivery.http.dns import Resolver, SystemResolver
+from tocsin.delivery.http.egress_guard import AllowAll, EgressGuard, Guard
 from tocsin.delivery.http.failure import CallFailed, FailureKind, NotSent
-from tocsin.delivery.http.guard import AllowAll, EgressGuard, Guard
 from tocsin.delivery.http.message import HttpOutcome, HttpRequest
-from tocsin.delivery.http.resolve import Resolver, SystemResolver
 from tocsin.delivery.http.tls import ResumingContext, system_context
 from tocsin.delivery.http.wire import RESERVED, RequestHead
 

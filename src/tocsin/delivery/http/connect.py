@@ -12,16 +12,16 @@ from typing import TypeAlias
 
 from tocsin.delivery.http.connection import Connection, ConnectionOwner
 from tocsin.delivery.http.deadline import DeadlineTimers
+from tocsin.delivery.http.dns import Resolver
+from tocsin.delivery.http.egress_guard import Guard
 from tocsin.delivery.http.failure import CallFailed, DeadlinePassed
-from tocsin.delivery.http.guard import Guard
-from tocsin.delivery.http.resolve import Resolver
+from tocsin.delivery.http.proxy_tunnel import open_tunnel
 from tocsin.delivery.http.response import HeaderCache
+from tocsin.delivery.http.timings import CallTrace, ConnectTimings
 from tocsin.delivery.http.tls import ResumingContext, describe_handshake_error
 from tocsin.delivery.http.tls_stream import HandshakeRunner
-from tocsin.delivery.http.trace import CallTrace, ConnectTimings
-from tocsin.delivery.http.tunnel import open_tunnel
 from tocsin.delivery.http.url import Url
-from tocsin.domain.calls.networks import literal_address
+from tocsin.domain.calls.private_addresses import literal_address
 from tocsin.domain.calls.proxy import Proxy, ProxyRules
 
 Destination: TypeAlias = Url | Proxy

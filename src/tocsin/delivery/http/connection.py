@@ -7,11 +7,11 @@ import ssl
 from time import monotonic
 from typing import Protocol, cast
 
-from tocsin.delivery.http.acknowledged import closed_by_peer, unacknowledged_bytes
 from tocsin.delivery.http.deadline import DeadlineTimers, HasDeadline
 from tocsin.delivery.http.failure import CallFailed, DeadlinePassed, FailureKind, RequestNotReceived
 from tocsin.delivery.http.message import EncodedRequest
 from tocsin.delivery.http.response import HeaderCache, ResponseReader
+from tocsin.delivery.http.socket_state import closed_by_peer, unacknowledged_bytes
 from tocsin.delivery.http.tls import describe_ssl_error
 from tocsin.delivery.http.tls_stream import HandshakeRunner, TlsStream
 from tocsin.delivery.http.url import Url

@@ -12,7 +12,7 @@ from tocsin.delivery.http.failure import CallFailed, RequestNotReceived
 from tocsin.delivery.http.message import EncodedRequest, HttpOutcome
 from tocsin.delivery.http.outcome import build_outcome, failure_outcome
 from tocsin.delivery.http.pool import Pool
-from tocsin.delivery.http.trace import CallTrace
+from tocsin.delivery.http.timings import CallTrace
 
 log = structlog.stdlib.get_logger("tocsin.delivery")
 

@@ -6,7 +6,7 @@ from tocsin.delivery.http.excerpt import decode_excerpt
 from tocsin.delivery.http.failure import CallFailed, DeadlinePassed, FailureKind
 from tocsin.delivery.http.headers import parse_headers
 from tocsin.delivery.http.message import HttpOutcome
-from tocsin.delivery.http.trace import CallTrace
+from tocsin.delivery.http.timings import CallTrace
 from tocsin.domain.executions.model import Timings
 
 

@@ -17,7 +17,7 @@ from tocsin.delivery.http.connection import Connection
 from tocsin.delivery.http.failure import CallFailed, DeadlinePassed
 from tocsin.delivery.http.pool import Pool
 from tocsin.delivery.http.stalls import StallWatch
-from tocsin.delivery.http.trace import CallTrace
+from tocsin.delivery.http.timings import CallTrace
 from tocsin.delivery.http.url import Url, server_of, single_use_key
 
 MARGIN = 0.6

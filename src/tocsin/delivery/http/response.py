@@ -7,7 +7,7 @@ from msgspec import Struct
 
 from tocsin.delivery.http.failure import CallFailed
 from tocsin.delivery.http.headers import ResponseHeaders, parse_headers
-from tocsin.delivery.http.tolerant import TolerantParser
+from tocsin.delivery.http.lenient_response import TolerantParser
 
 MAX_NON_BODY_BYTES = 65_536
 """Maximum consecutive bytes of headers, 1xx responses, chunk extensions or trailers."""

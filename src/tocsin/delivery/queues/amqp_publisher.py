@@ -18,7 +18,7 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.targets.amqp import MAX_ROUTING_KEY, NACK, AmqpTarget
 from tocsin.domain.targets.http import BasicAuth
-from tocsin.engine.caller import NotStarted
+from tocsin.engine.caller_port import NotStarted
 
 _TEMPORARY_REFUSAL = re.compile(r"connection limit|is down|^INTERNAL_ERROR|^CONNECTION_FORCED")
 

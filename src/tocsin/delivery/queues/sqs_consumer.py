@@ -7,7 +7,7 @@ import structlog
 
 from tocsin.delivery.queues.sqs import SqsError, SqsQueue
 from tocsin.domain.errors import NotLeader, StoreCorrupt, StoreError, TocsinError
-from tocsin.services.monitors.reports import QueuedMessage
+from tocsin.services.monitors.json_reports import QueuedMessage
 
 log = structlog.stdlib.get_logger("tocsin.sqs")
 

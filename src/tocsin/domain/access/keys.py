@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from tocsin.domain.access.audit import Actor
-from tocsin.domain.access.grants import UNLIMITED, Grant
+from tocsin.domain.access.permissions import UNLIMITED, Grant
 from tocsin.domain.instant import Millis
 
 

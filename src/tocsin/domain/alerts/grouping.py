@@ -1,6 +1,6 @@
 """Grouping of job and monitor health changes (signals) into incidents.
 
-This module opens, extends, reopens and closes incidents; ``reconcile`` derives the notifications.
+This module opens, extends, reopens and closes incidents; ``due_notifications`` derives messages.
 """
 
 from collections import defaultdict
@@ -10,15 +10,16 @@ from dataclasses import dataclass, field, replace
 from tocsin.domain.access.audit import SYSTEM, Actor
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE, Closing, Subject, SubjectKind, Trouble
-from tocsin.domain.alerts.job_signals import check_run_limits
-from tocsin.domain.alerts.lifecycle import (
+from tocsin.domain.alerts.incident_lifecycle import (
     ONE_OFF_EXPIRY,
     apply_rules,
     close_incident,
     raise_severity,
     record_relapse,
 )
-from tocsin.domain.alerts.policy import (
+from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
+from tocsin.domain.alerts.job_signals import check_run_limits
+from tocsin.domain.alerts.rules_and_silences import (
     DEFAULT_SEVERITY,
     SEVERITY_RANK,
     Alert,
@@ -27,7 +28,6 @@ from tocsin.domain.alerts.policy import (
     RunLimits,
 )
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.alerts.state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.subjects import SubjectInfo, refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from tocsin.domain.alerts.blocked_runs import blocked_signal
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
-from tocsin.domain.alerts.policy import AlertPolicy, RunLimits
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.duration import format_duration

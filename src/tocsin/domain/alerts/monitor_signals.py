@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Trouble
-from tocsin.domain.alerts.lifecycle import ONE_OFF_EXPIRY
+from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import (

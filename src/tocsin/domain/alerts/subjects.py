@@ -3,8 +3,8 @@
 from dataclasses import dataclass, replace
 
 from tocsin.domain.alerts.incident import Link, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident_state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.alerts.state import REOPEN_QUIET, REOPEN_WITHIN
 from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus

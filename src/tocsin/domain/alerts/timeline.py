@@ -11,8 +11,8 @@ from itertools import groupby
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Closing, Subject
-from tocsin.domain.alerts.policy import FOREVER, Silence
-from tocsin.domain.alerts.state import IncidentState
+from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence
 from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.jobs.model import Json

@@ -9,12 +9,12 @@ from dataclasses import replace
 from functools import lru_cache
 from typing import NamedTuple
 
-from tocsin.domain.claims.planning import Timer, build_timer
+from tocsin.domain.claims.misfire_and_overlap import Timer, build_timer
 from tocsin.domain.instant import DAY, SECOND, Millis, day_to_date
 from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.monitors.change import apply_moved_due_time
 from tocsin.domain.monitors.due_times import earliest_report_time
 from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.monitors.pauses_and_edits import apply_moved_due_time
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.day_filter import WHOLE_DAY, DayFilter, PinnedRuns

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from ipaddress import ip_network
 
-from tocsin.domain.calls.networks import (
+from tocsin.domain.calls.private_addresses import (
     Address,
     Network,
     embedded_ipv4_addresses,

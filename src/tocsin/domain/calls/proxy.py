@@ -11,7 +11,7 @@ from urllib.parse import unquote_to_bytes
 
 import idna
 
-from tocsin.domain.calls.networks import Address, literal_address
+from tocsin.domain.calls.private_addresses import Address, literal_address
 
 HOW_TO_WRITE_A_PROXY = "write http://HOST:PORT or http://USER:PASSWORD@HOST:PORT"
 

@@ -7,7 +7,7 @@ clock is corrected, executions that ran are kept, so they are not repeated. The 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
-from tocsin.domain.claims.planning import (
+from tocsin.domain.claims.misfire_and_overlap import (
     Timer,
     build_timer,
     fire_times_until,

@@ -2,7 +2,7 @@
 
 from functools import lru_cache
 
-from tocsin.domain.claims.planning import Timer, build_timer
+from tocsin.domain.claims.misfire_and_overlap import Timer, build_timer
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.schedule.clock_changes import clock_changes

@@ -5,9 +5,9 @@ from dataclasses import dataclass, field
 
 from msgspec.structs import replace
 
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
-from tocsin.domain.alerts.policy import FOREVER, AlertPolicy
+from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.components.problem import PROBLEM_KINDS, Problem

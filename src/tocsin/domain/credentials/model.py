@@ -9,7 +9,7 @@ import idna
 from msgspec import convert, field
 from msgspec.structs import replace
 
-from tocsin.domain.access.grants import ALL_NAMESPACES, is_namespace
+from tocsin.domain.access.permissions import ALL_NAMESPACES, is_namespace
 from tocsin.domain.calls.aws import parse_host
 from tocsin.domain.calls.placeholders import Template
 from tocsin.domain.extras import require_extra

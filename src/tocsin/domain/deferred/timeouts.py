@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.job_signals import overrun_signal
-from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.deferred.attempts import (
     REVIEW_INTERVAL,
     DeferredAttempt,

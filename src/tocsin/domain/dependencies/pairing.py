@@ -13,10 +13,10 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.apply_report import apply_classified_report
 from tocsin.domain.monitors.due_times import earliest_report_time, run_time_limit
-from tocsin.domain.monitors.ingest import apply_classified_report
 from tocsin.domain.monitors.model import Monitor, MonitorSpec
-from tocsin.domain.monitors.runs import find_run
+from tocsin.domain.monitors.run_matching import find_run
 from tocsin.domain.monitors.state import MonitorState, Report, Run
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value

@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.claims.planning import LiveCounts, apply_overlap_policy, is_droppable
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, apply_overlap_policy, is_droppable
 from tocsin.domain.executions.after_attempt import cancellation_reason, mark_pending
 from tocsin.domain.executions.model import (
     Execution,

@@ -7,7 +7,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
-from tocsin.domain.claims.planning import fire_times_until, range_matches_schedule
+from tocsin.domain.claims.misfire_and_overlap import fire_times_until, range_matches_schedule
 from tocsin.domain.executions.model import (
     Execution,
     Reason,

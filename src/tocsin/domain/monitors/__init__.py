@@ -5,10 +5,10 @@ schedule's deadline; later starts do not extend it. See docs/monitoring/monitors
 
 - ``model``, ``state``: the definition, the state, runs and reports
 - ``due_times``: due times and deadlines
-- ``classify``: a report's effective status by keywords, exit codes and minimum duration
-- ``runs``: matching of reports to runs
-- ``ordering``: duplicate and out-of-order reports
-- ``ingest``, ``deadlines``, ``change``: the state after a report, a deadline or a user action
+- ``report_filters``: a report's effective status by keywords, exit codes and minimum duration
+- ``run_matching``: matching of reports to runs
+- ``report_order``: duplicate and out-of-order reports
+- ``apply_report``, ``deadlines``, ``pauses_and_edits``: the state after each of these
 - ``transitions``: health changes and the resulting alert signals
 - ``diagnosis``: the error, output and hint that an alert shows
 """

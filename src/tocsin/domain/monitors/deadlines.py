@@ -8,7 +8,6 @@ from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.monitors.change import resume
 from tocsin.domain.monitors.due_times import (
     count_due_times,
     earliest_report_time,
@@ -19,7 +18,8 @@ from tocsin.domain.monitors.due_times import (
     run_time_limit,
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
-from tocsin.domain.monitors.runs import replace_run
+from tocsin.domain.monitors.pauses_and_edits import resume
+from tocsin.domain.monitors.run_matching import replace_run
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Run
 from tocsin.domain.monitors.transitions import (
     build_signal,

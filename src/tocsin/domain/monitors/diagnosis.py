@@ -1,6 +1,6 @@
 """The error line, output excerpt and hint shown in a monitor's alert."""
 
-from tocsin.domain.executions.terminal import plain_text
+from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import HOUR, MINUTE, Millis
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
-from tocsin.domain.claims.planning import (
+from tocsin.domain.claims.misfire_and_overlap import (
     ClaimWindow,
     LiveCounts,
     Timer,

@@ -8,7 +8,11 @@ from collections.abc import Sequence
 from msgspec import to_builtins
 from msgspec.structs import replace
 
-from tocsin.domain.claims.planning import MAX_QUEUED_PER_JOB, is_droppable, is_replaceable
+from tocsin.domain.claims.misfire_and_overlap import (
+    MAX_QUEUED_PER_JOB,
+    is_droppable,
+    is_replaceable,
+)
 from tocsin.domain.deferred import attempts
 from tocsin.domain.deferred.attempts import DeferredRun, Phase, WorkerResult, update_attempt
 from tocsin.domain.executions.after_attempt import cancellation_reason

@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-from tocsin.domain.access.grants import ALL_NAMESPACES, is_namespace
+from tocsin.domain.access.permissions import ALL_NAMESPACES, is_namespace
 
 _LOCATION = re.compile(r"file:/.+|vault:[^#%?\\]+")
 _SOURCE = re.compile(r"file:(?P<file>.+)|vault:(?P<vault>[^#]+/data/[^#]+)#(?P<field>.+)")

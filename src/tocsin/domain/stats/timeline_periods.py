@@ -5,11 +5,11 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.policy import FOREVER, Silence, SubjectSelector
+from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence, SubjectSelector
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.monitors.change import PAUSED_BY
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.monitors.pauses_and_edits import PAUSED_BY
 from tocsin.domain.monitors.state import Transition
 
 MAX_RECURRENCES = 100

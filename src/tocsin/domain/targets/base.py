@@ -7,7 +7,7 @@ from typing import Any, ClassVar, Self
 
 import msgspec
 
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.calls.aws import equivalent_status
 from tocsin.domain.calls.placeholders import SINCE_NAMES, find_templates
 from tocsin.domain.credentials.model import CredentialUse

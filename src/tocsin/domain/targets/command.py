@@ -7,13 +7,13 @@ from msgspec import field
 from msgspec.structs import replace
 from typing_extensions import override
 
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.executions.keywords import Keywords, keywords_from_json, keywords_to_json
 from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.domain.executions.terminal import plain_text
+from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.secrets.redaction import MASK, mask_sensitive
 from tocsin.domain.secrets.references import find_secret_refs

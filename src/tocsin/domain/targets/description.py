@@ -4,8 +4,8 @@ import re
 from hashlib import blake2b
 from typing import Final
 
-from tocsin.domain.executions.excerpts import summary_line
-from tocsin.domain.executions.terminal import plain_text
+from tocsin.domain.executions.error_line import summary_line
+from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.domain.value import Value

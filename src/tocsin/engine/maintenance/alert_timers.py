@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from typing import TypeAlias
 
 from tocsin.domain.alerts.grouping import JobPauseRequest
-from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.instant import HOUR, SECOND, Millis
 from tocsin.engine.clock import Clock
 from tocsin.store.port import AlertStore

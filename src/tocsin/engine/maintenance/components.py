@@ -7,7 +7,7 @@ from typing import Protocol, TypeAlias
 import msgspec
 import structlog
 
-from tocsin.domain.alerts.policy import FOREVER
+from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.components.tracking import (

@@ -6,7 +6,7 @@ from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
 from tocsin.engine.metrics import EngineMetrics
-from tocsin.engine.outcomes import log_outcomes
+from tocsin.engine.outcome_log import log_outcomes
 from tocsin.store.port import DependencyStore
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.maintenance import PendingWork

@@ -6,9 +6,9 @@ import structlog
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.monitors.change import apply_clock_reset
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
+from tocsin.domain.monitors.pauses_and_edits import apply_clock_reset
 from tocsin.engine.clock import Clock
 from tocsin.store.port import MetadataReader, MonitorStore
 from tocsin.store.port.maintenance import PendingWork

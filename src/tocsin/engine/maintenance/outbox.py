@@ -7,16 +7,16 @@ from hashlib import blake2b
 
 import structlog
 
-from tocsin.domain.alerts.digest import sort_rarest_first, summarize_incidents
+from tocsin.domain.alerts.due_notifications import MessagePriority, has_severity_risen, retry_delay
 from tocsin.domain.alerts.incident import Incident
+from tocsin.domain.alerts.incident_digest import sort_rarest_first, summarize_incidents
+from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
-from tocsin.domain.alerts.reconcile import MessagePriority, has_severity_risen, retry_delay
-from tocsin.domain.alerts.state import build_incident
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.links import page_url
+from tocsin.domain.ui_links import page_url
 from tocsin.engine.clock import Clock
-from tocsin.engine.notifier import NotificationError, Notifier
+from tocsin.engine.notifier_port import NotificationError, Notifier
 from tocsin.store.port import OutboxStore
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery
 from tocsin.store.port.maintenance import PendingWork

@@ -7,7 +7,7 @@ from itertools import repeat
 from typing import Protocol
 
 from tocsin.domain.access.audit import SYSTEM, AuditEntry, AuditSubject
-from tocsin.domain.access.grants import ALL_NAMESPACES
+from tocsin.domain.access.permissions import ALL_NAMESPACES
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import DAY, HOUR, Millis, format_instant

@@ -11,8 +11,8 @@ from typing import Protocol
 
 import structlog
 
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.claims.zone_changes import TimerReplanner, activate_zone_rules
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobStatus

@@ -7,8 +7,8 @@ from uuid import UUID
 
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.services.monitors.check_spec import EMAIL_FILTERS, monitor_fields, read_check
 from tocsin.services.monitors.definitions import read_monitor
+from tocsin.services.monitors.healthchecks_fields import EMAIL_FILTERS, monitor_fields, read_check
 
 _MAX_DESCRIPTION_LENGTH = 2_000
 

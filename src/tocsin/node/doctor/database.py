@@ -5,8 +5,8 @@ import time
 from dataclasses import replace
 from pathlib import Path
 
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import SchemaMismatch, StoreError, StoreLocked
-from tocsin.domain.findings import CheckResult, Finding
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.engine.maintenance.clock_sync import SKEW_THRESHOLD
 from tocsin.node import databases

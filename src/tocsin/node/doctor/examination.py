@@ -9,8 +9,8 @@ import structlog
 
 from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.problem import Problem
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import TocsinError
-from tocsin.domain.findings import CheckResult, Finding
 from tocsin.domain.instant import Millis
 from tocsin.node.components import check_secrets
 from tocsin.node.doctor import database, integrations, machine

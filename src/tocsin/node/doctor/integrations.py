@@ -7,12 +7,12 @@ from typing import TYPE_CHECKING, Protocol
 from uuid import uuid4
 
 from tocsin.channels.port import NotificationError
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.alerts.notification import make_test_notification
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.credentials.model import Credential
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.findings import CheckResult, Finding
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.domain.secrets.text_masking import mask_credentials

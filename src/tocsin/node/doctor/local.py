@@ -8,8 +8,8 @@ from pathlib import Path
 
 import structlog
 
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import InvalidInput, StoreError, TocsinError
-from tocsin.domain.findings import CheckResult, Finding
 from tocsin.engine.clock import Clock, SystemClock
 from tocsin.node import databases
 from tocsin.node.certificates import CertificateFiles
@@ -20,7 +20,7 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.sso import make_sso
 from tocsin.node.tls import ServerTls
-from tocsin.services.access.sign_in import SignInService
+from tocsin.services.access.authentication import SignInService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.store.port import SecretStore, Store

@@ -7,8 +7,8 @@ from urllib.parse import urlsplit
 import httpx
 
 from tocsin.client.tls import default_context
-from tocsin.domain.calls.networks import is_loopback_host
-from tocsin.domain.findings import CheckResult, Finding
+from tocsin.domain.calls.private_addresses import is_loopback_host
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.node import databases
 from tocsin.node.listening import find_public_url_problem, listen
 from tocsin.node.open_files import find_shortage, raise_open_file_limit

@@ -20,7 +20,7 @@ from tocsin.delivery.compose import RequestComposer, signed_headers
 from tocsin.delivery.deliver import classify_status, parse_retry_after
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.signing import CannotSign, SignerCache
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.executions.model import ErrorKind, ResponseExcerpt
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import Millis
@@ -31,7 +31,7 @@ from tocsin.domain.targets.function import ORIGIN, FunctionTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.node.embedded.declared import Program
 from tocsin.node.embedded.invoke import FunctionError, FunctionInvoker
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim
 
 log = structlog.stdlib.get_logger("tocsin.functions")

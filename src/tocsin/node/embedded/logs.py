@@ -11,7 +11,7 @@ from typing import Any
 import structlog
 from structlog.typing import EventDict
 
-from tocsin.engine.outcomes import BATCH_EVENT
+from tocsin.engine.outcome_log import BATCH_EVENT
 from tocsin.telemetry.tracing.logs import add_trace_ids
 
 

@@ -18,12 +18,12 @@ import httpx
 from pydantic import ValidationError
 from starlette.types import ASGIApp
 
-from tocsin.api.jobs.batching import disable_batch_tuning
+from tocsin.api.jobs.interpreter_tuning import disable_batch_tuning
 from tocsin.client import AsyncClient, Client, TocsinError
 from tocsin.client.found import find_server
 from tocsin.client.reporting import embedded_clients
 from tocsin.domain import errors
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.node import databases
 from tocsin.node.embedded import host_process
 from tocsin.node.embedded.declared import Program, declared

@@ -18,21 +18,21 @@ from starlette.types import ASGIApp, Receive, Scope, Send
 
 from tocsin.client import AsyncClient
 from tocsin.client.receive import own_keys
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
 from tocsin.node.embedded.declared import Program
 from tocsin.node.embedded.executor import FunctionExecutor
 from tocsin.node.embedded.invoke import FunctionInvoker
+from tocsin.node.embedded.job_sync import JobSync
 from tocsin.node.embedded.overlap import RUNS, wait_for_other_workers
-from tocsin.node.embedded.standby import Standby
-from tocsin.node.embedded.sync import JobSync
+from tocsin.node.embedded.passive_mode import Standby
 from tocsin.node.listening import listen, listener_url
 from tocsin.node.node import Node
 from tocsin.node.serving import KEEP_ALIVE, serve_in_background
 from tocsin.node.settings import Settings
 from tocsin.services.common.store_metadata import ensure_cluster_id
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -10,8 +10,8 @@ from starlette.types import ASGIApp
 from tocsin.api.context import ReadinessCheck
 from tocsin.cluster.wire import PeerConnections
 from tocsin.domain.errors import NotLeader, StoreError
+from tocsin.node.replication.callbacks import NodeHooks
 from tocsin.node.replication.health import DiskProbe, LeaseProbe
-from tocsin.node.replication.hooks import NodeHooks
 from tocsin.node.replication.members import MembershipManager
 from tocsin.node.replication.routing import LeaderRouter
 from tocsin.store.port.replication import Peers

@@ -12,8 +12,8 @@ from starlette.responses import PlainTextResponse, Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
 from tocsin.api.auth.authenticator import SAFE_METHODS
-from tocsin.api.http.problems import RETRY_AFTER, error_response, problem_response
-from tocsin.api.monitors import pings
+from tocsin.api.http.error_responses import RETRY_AFTER, error_response, problem_response
+from tocsin.api.monitors import ping_urls
 from tocsin.api.runners import protocol
 from tocsin.api.server.preset_response import PRESET_RESPONSE
 from tocsin.cluster.peers import NOT_LEADER_STATUS, TOKEN
@@ -118,11 +118,11 @@ class LeaderRouter:
     async def __call__(self, scope: Scope, receive: Receive, send: Send) -> None:
         """Serve a request locally, or forward it to the leader."""
         path, is_safe = scope["path"], scope["method"] in SAFE_METHODS
-        if path.startswith(pings.PREFIX):
+        if path.startswith(ping_urls.PREFIX):
             request = _ReplayableRequest(receive, send, repeatable=True)
             with suppress(StoreError, TimeoutError):
-                async with asyncio.timeout(pings.STORE_TIMEOUT):
-                    await self._serve_on_leader(scope, request, pings.STORE_TIMEOUT)
+                async with asyncio.timeout(ping_urls.STORE_TIMEOUT):
+                    await self._serve_on_leader(scope, request, ping_urls.STORE_TIMEOUT)
             rejection: Response = PlainTextResponse("try again", 503, {"Retry-After": RETRY_AFTER})
         elif self._serves() or path.startswith(_LOCAL_PATHS):
             await self.serve_locally(scope, receive, send)

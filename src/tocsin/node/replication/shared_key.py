@@ -3,7 +3,7 @@
 import asyncio
 from contextlib import suppress
 
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.clock import SystemClock
@@ -11,8 +11,8 @@ from tocsin.node.master_key import make_cipher
 from tocsin.node.replication.directory import NodeDirectory
 from tocsin.node.replication.snapshots import KeyFetchingClient
 from tocsin.node.settings import Settings
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
-from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import SecretStore
 from tocsin.store.replicated.status import ReplicaStatus
 

@@ -27,7 +27,7 @@ from tocsin.node.replication.joining import ClusterJoiner, PeerInfo
 from tocsin.node.replication.members import MembershipManager
 from tocsin.node.replication.participant import ClusterParticipant
 from tocsin.node.replication.peer_api import PeerApi
-from tocsin.node.replication.servers import not_ready_app
+from tocsin.node.replication.placeholder_api import not_ready_app
 from tocsin.node.replication.shared_key import SharedMasterKey
 from tocsin.node.replication.snapshots import KeyFetchingClient, SnapshotServer
 from tocsin.node.serving import serve_in_background
@@ -40,7 +40,7 @@ from tocsin.store.replicated.replica import Replica, foreign_data_error
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.replicated.status import ReplicaOptions
 from tocsin.store.replicated.store import ReplicatedStore
-from tocsin.store.sqlite.runner import READERS, ThreadRunner
+from tocsin.store.sqlite.threads import READERS, ThreadRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 

@@ -3,8 +3,8 @@
 import unicodedata
 from collections.abc import Callable
 
-from tocsin.domain.access.grants import Action, Grant, Role
 from tocsin.domain.access.keys import ApiKey, secret_hash
+from tocsin.domain.access.permissions import Action, Grant, Role
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis, parse_instant
 from tocsin.services.access.key_schemas import KEY_READ_ONLY, KeyIn

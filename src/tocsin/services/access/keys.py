@@ -5,8 +5,8 @@ from dataclasses import dataclass, replace
 from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.access.grants import ALL_NAMESPACES, UNLIMITED
 from tocsin.domain.access.keys import ApiKey, KeyOrigin, KeyStatus, Rate, secret_hash
+from tocsin.domain.access.permissions import ALL_NAMESPACES, UNLIMITED
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -23,7 +23,7 @@ from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import require_format
+from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import require_object, validate_input
 from tocsin.store.port import AccessStore, NodeReader
 

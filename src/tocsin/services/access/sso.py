@@ -11,18 +11,18 @@ import structlog
 from joserfc import jws, jwt
 from joserfc.errors import BadSignatureError, InvalidKeyIdError, JoseError
 
-from tocsin.domain.access.role_rules import (
+from tocsin.domain.access.sso_role_rules import (
     Claims,
     RoleRule,
     claim_values,
     has_verified_email,
     roles_for,
 )
-from tocsin.domain.access.users import Identity, User
+from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
+from tocsin.services.access.authentication import SignInService
 from tocsin.services.access.oidc_provider import OidcProvider
 from tocsin.services.access.random_secrets import new_token
-from tocsin.services.access.sign_in import SignInService
 from tocsin.services.access.sso_errors import InvalidToken, NoRole, ProviderUnavailable
 
 log = structlog.stdlib.get_logger("tocsin.oidc")

@@ -8,9 +8,9 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.access.audit import AuditSubject
-from tocsin.domain.access.grants import ALL_NAMESPACES
 from tocsin.domain.access.keys import ApiKey, KeyStatus, Session
-from tocsin.domain.access.users import Identity
+from tocsin.domain.access.permissions import ALL_NAMESPACES
+from tocsin.domain.access.sso_users import Identity
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import STRICT, validate_input

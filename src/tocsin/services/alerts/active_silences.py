@@ -6,7 +6,7 @@ from typing import Protocol
 
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.policy import Silence
+from tocsin.domain.alerts.rules_and_silences import Silence
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.services.alerts.incidents import load_all_subjects

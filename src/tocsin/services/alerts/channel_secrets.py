@@ -10,7 +10,7 @@ from dataclasses import dataclass, replace
 from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.jobs.model import Json
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 
 _ONLY_REFERENCE = re.compile(
     rf"\s*(?:(?i:basic|bearer|token|geniekey) )?{SECRET_REFERENCE.pattern}\s*"

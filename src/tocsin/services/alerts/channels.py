@@ -7,7 +7,7 @@ from typing import Any, Protocol, TypeAlias
 import orjson
 from typing_extensions import override
 
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.formats import CHANNEL_SECRETS
@@ -24,10 +24,10 @@ from tocsin.services.common.documents import (
     DocumentContent,
     DocumentService,
 )
-from tocsin.services.common.upgrades import UpgradeGuard
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
+from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.encryption import Cipher, DecryptionError
-from tocsin.services.secrets.vault import Vault
 from tocsin.store.port import DeliveryStore
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.documents import Document, DocumentKind

@@ -6,7 +6,7 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
-from tocsin.domain.alerts.policy import FOREVER
+from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.executions.retry_selection import is_missed_run
 from tocsin.services.alerts.incidents import IncidentService

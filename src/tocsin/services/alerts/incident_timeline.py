@@ -6,8 +6,8 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import Subject, SubjectKind
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.alerts.timeline import (
     ACTIONS,
     CLOSING_DELAY,

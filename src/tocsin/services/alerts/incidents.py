@@ -7,9 +7,9 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind
-from tocsin.domain.alerts.lifecycle import acknowledge_incident, close_manually
-from tocsin.domain.alerts.policy import FOREVER
-from tocsin.domain.alerts.state import IncidentState
+from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
+from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.executions.model import State

@@ -10,12 +10,12 @@ from typing_extensions import override
 
 from tocsin.domain.alerts.codec import silence_definition, silence_from_json
 from tocsin.domain.alerts.incident import Subject, SubjectKind
-from tocsin.domain.alerts.policy import Silence
+from tocsin.domain.alerts.rules_and_silences import Silence
 from tocsin.domain.alerts.timeline import default_silence_reason
 from tocsin.domain.components.problem import job_of_component
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.instant import DAY, MINUTE, Millis, format_instant
-from tocsin.services.alerts.rules import SilenceService
+from tocsin.services.alerts.rules_and_silences import SilenceService
 from tocsin.services.common.documents import MAX_DOCUMENTS, ConfigurationStore
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.notes import NoteIn

@@ -22,7 +22,7 @@ from tocsin.services.backfills.downstream import JobPeriods, select_downstream
 from tocsin.services.backfills.schemas import BackfillIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import UpgradeGuard
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.parameters import read_values

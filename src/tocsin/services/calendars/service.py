@@ -26,8 +26,8 @@ from tocsin.domain.resources.references import Reference
 from tocsin.services.calendars.definitions import read_calendar
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
+from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import require_name, require_object
-from tocsin.services.common.versions import VersionCondition
 from tocsin.store.port import JobStore
 from tocsin.store.port.documents import Document, DocumentKind
 

@@ -13,10 +13,10 @@ from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFo
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import mask_sensitive
+from tocsin.services.common.if_match import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import require_format
+from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import require_name, require_object
-from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.store.port import AuditStore, DocumentStore, NodeReader
 from tocsin.store.port.documents import Document, DocumentKind

@@ -6,8 +6,8 @@ from typing import Generic, Self, TypeVar
 from msgspec.structs import replace
 
 from tocsin.domain.access.audit import SYSTEM, Actor, AuditEntry, AuditSubject
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant, Role
 from tocsin.domain.access.keys import ApiKey
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant, Role
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Json

@@ -6,7 +6,7 @@ from typing import Any
 
 from typing_extensions import override
 
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.calls.placeholders import SECRET
 from tocsin.domain.credentials.model import Credential, CredentialUse
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput
@@ -17,10 +17,10 @@ from tocsin.domain.resources import kinds
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import MASK, masked_url
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
-from tocsin.services.credentials.catalog import CredentialCatalog
+from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.credentials.validation import READ_ONLY, read_credential
 from tocsin.services.jobs.targets.base import HostCheck
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port.documents import Document, DocumentKind
 
 
@@ -75,7 +75,7 @@ class CredentialService(DocumentService[ConfigurationStore]):
 
     async def check_usable(self, namespace: str, credential: Credential) -> Millis | None:
         """Raise ``InvalidInput`` if a credential is unusable; return its certificate's expiry."""
-        from tocsin.services.credentials.keys import check_keys
+        from tocsin.services.credentials.certificates import check_keys
 
         try:
             credential.require_library()

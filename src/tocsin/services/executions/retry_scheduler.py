@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from itertools import groupby
 from operator import attrgetter
 
-from tocsin.domain.claims.planning import LiveCounts, queue_on_overlap
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, queue_on_overlap
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.executions.retry_selection import Period, is_range_lost

@@ -6,7 +6,7 @@ from typing import Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.claims.planning import (
+from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     OverlapDecision,
     apply_overlap_policy,
@@ -31,10 +31,10 @@ from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import UpgradeGuard
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
-from tocsin.services.executions.manual import describe_trigger, manual_execution, retry_context
-from tocsin.services.executions.past_times import read_past_time
+from tocsin.services.executions.manual_runs import describe_trigger, manual_execution, retry_context
+from tocsin.services.executions.trigger_times import read_past_time
 from tocsin.services.jobs.parameters import read_values
 from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems

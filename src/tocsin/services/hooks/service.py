@@ -5,8 +5,12 @@ from typing import Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
-from tocsin.domain.access.grants import Action
-from tocsin.domain.claims.planning import LiveCounts, OverlapDecision, apply_overlap_policy
+from tocsin.domain.access.permissions import Action
+from tocsin.domain.claims.misfire_and_overlap import (
+    LiveCounts,
+    OverlapDecision,
+    apply_overlap_policy,
+)
 from tocsin.domain.errors import Forbidden, NotFound
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.formats import HOOK
@@ -14,8 +18,8 @@ from tocsin.domain.hooks.model import DELIVERY, Hook, hash_text, new_token
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.common.upgrades import UpgradeGuard
-from tocsin.services.executions.manual import describe_trigger, manual_execution
+from tocsin.services.common.upgrade_guard import UpgradeGuard
+from tocsin.services.executions.manual_runs import describe_trigger, manual_execution
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.deliveries import Delivery
 from tocsin.services.jobs.parameters import read_values

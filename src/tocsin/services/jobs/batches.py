@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from pydantic import TypeAdapter
 
 from tocsin.domain.calls.placeholders import PARAM, find_templates
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.jobs import lifecycle
@@ -28,7 +28,7 @@ from tocsin.domain.targets.base import Target, lane_for_key
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.common.ids import is_name
 from tocsin.services.jobs.definitions import JobDefaults, read_definition, read_metadata
-from tocsin.services.jobs.frequency import require_min_interval
+from tocsin.services.jobs.minimum_interval import require_min_interval
 from tocsin.services.jobs.schemas import MAX_DESCRIPTION, TargetIn
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults
 from tocsin.services.jobs.targets.http import check_json_body, url_problems

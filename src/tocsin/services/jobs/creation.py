@@ -27,9 +27,9 @@ from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrades import UpgradeGuard
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import MAX_PROBLEMS
-from tocsin.services.credentials.catalog import CredentialCatalog
+from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.dependencies import (
@@ -38,10 +38,10 @@ from tocsin.services.jobs.dependencies import (
     parents_first,
     require_inherited_interval,
 )
-from tocsin.services.jobs.limits import LimitCache, NamespaceLimits
-from tocsin.services.jobs.managed import split_paused
+from tocsin.services.jobs.namespace_limits import LimitCache, NamespaceLimits
+from tocsin.services.jobs.runner_managed import split_paused
 from tocsin.services.pools.service import load_pool_names, require_pool
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import (
     ChildReader,
     CreateOutcome,

@@ -33,7 +33,7 @@ from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
 from tocsin.services.jobs.dependencies import read_after, read_wait
-from tocsin.services.jobs.frequency import LOWEST_MIN_INTERVAL, require_min_interval
+from tocsin.services.jobs.minimum_interval import LOWEST_MIN_INTERVAL, require_min_interval
 from tocsin.services.jobs.parameters import check_declared, read_parameters
 from tocsin.services.jobs.schemas import (
     ECHOED,

@@ -25,7 +25,7 @@ from tocsin.services.common.durations import read_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import add_problem
-from tocsin.services.jobs.frequency import require_min_interval
+from tocsin.services.jobs.minimum_interval import require_min_interval
 from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.store.port import ChildReader, JobStore, MonitorDefinitionStore

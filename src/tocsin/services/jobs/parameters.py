@@ -13,7 +13,7 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.parameters import Parameter, with_defaults
 from tocsin.domain.targets.base import Target
 from tocsin.services.common.validation import STRICT, add_problem
-from tocsin.services.jobs.patterns import matches, pattern_problem
+from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
 from tocsin.services.jobs.targets.base import Problems
 
 MAX_PARAMS: Final = 20

@@ -24,12 +24,12 @@ from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
+from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.common.upgrades import UpgradeGuard, require_format
+from tocsin.services.common.upgrade_guard import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
-from tocsin.services.common.versions import VersionCondition
-from tocsin.services.credentials.catalog import CredentialCatalog
+from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.creation import (
     EnsureSigning,
     JobCreator,
@@ -44,13 +44,13 @@ from tocsin.services.jobs.dependencies import (
     parent_job_names,
     require_inherited_interval,
 )
-from tocsin.services.jobs.frequency import require_min_interval
-from tocsin.services.jobs.limits import LimitCache
-from tocsin.services.jobs.managed import require_maintainer, split_paused
+from tocsin.services.jobs.minimum_interval import require_min_interval
+from tocsin.services.jobs.namespace_limits import LimitCache
+from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
 from tocsin.services.jobs.stream import JobStream
 from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.pools.service import load_pool_names, require_pool
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import (
     AuditStore,
     CancellationStore,

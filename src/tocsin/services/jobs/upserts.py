@@ -13,8 +13,8 @@ from typing_extensions import TypedDict
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.jobs.model import Job, JobStatus, same_json
 from tocsin.services.common.ids import looks_like_uuid
+from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import STRICT, require_object
-from tocsin.services.common.versions import VersionCondition
 from tocsin.services.jobs.creation import BATCH_SLICE
 from tocsin.services.jobs.dependencies import parents_first
 from tocsin.services.jobs.schemas import JobIn

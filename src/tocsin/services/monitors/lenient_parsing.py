@@ -6,7 +6,7 @@ from math import isfinite
 import orjson
 
 from tocsin.domain.instant import MINUTE, SECOND, Millis
-from tocsin.services.monitors.reports import sanitize_text
+from tocsin.services.monitors.json_reports import sanitize_text
 
 QUARTER: Millis = 15 * MINUTE
 """All zones differ from UTC by a multiple of this."""

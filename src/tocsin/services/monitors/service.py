@@ -7,24 +7,30 @@ from typing import Any, Protocol, TypeAlias
 from uuid import uuid4
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.access.grants import Action
 from tocsin.domain.access.keys import KeyStatus
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreCorrupt
 from tocsin.domain.formats import Feature, added_features
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.change import apply_edit, cancel_runs, initial_state, pause, resume
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health, Monitor, MonitorOrigin
+from tocsin.domain.monitors.pauses_and_edits import (
+    apply_edit,
+    cancel_runs,
+    initial_state,
+    pause,
+    resume,
+)
 from tocsin.domain.monitors.state import MonitorUpdate, Report, Transition
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.services.calendars.lookup import load_calendars, with_calendar
 from tocsin.services.common.ids import parse_id_or_name
+from tocsin.services.common.if_match import VersionCondition, require_version
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import UpgradeGuard, require_format
+from tocsin.services.common.upgrade_guard import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
-from tocsin.services.common.versions import VersionCondition, require_version
 from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
 from tocsin.store.port import (

@@ -17,7 +17,7 @@ from tocsin.domain.jobs.model import Json
 from tocsin.domain.pools.model import DEFAULT_MAX_WAIT
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.durations import read_optional_duration
-from tocsin.services.common.upgrades import UpgradeGuard
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.pools.schemas import READ_ONLY, PoolIn
 from tocsin.store.port import DocumentStore, PoolStore

@@ -6,15 +6,15 @@ from typing import Any, TypeAlias
 from tocsin.domain.resources.kinds import JOB, KINDS, MONITOR, SECRET, DocumentKind
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import ResourceServices
-from tocsin.services.resources.configuration import (
+from tocsin.services.resources.configuration_handlers import (
     CalendarHandler,
     ChannelHandler,
     DocumentHandler,
     PoolHandler,
     SecretHandler,
 )
+from tocsin.services.resources.job_and_monitor_handlers import JobHandler, MonitorHandler
 from tocsin.services.resources.steps import Handler
-from tocsin.services.resources.subjects import JobHandler, MonitorHandler
 
 Handlers: TypeAlias = Mapping[str, Handler[Any]]
 

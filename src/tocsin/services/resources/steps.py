@@ -18,8 +18,8 @@ from tocsin.domain.errors import (
 )
 from tocsin.domain.resources.kinds import KINDS
 from tocsin.domain.resources.references import Reference
+from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.common.versions import VersionCondition
 from tocsin.services.container import ResourceServices
 
 T = TypeVar("T")

@@ -5,7 +5,7 @@ from typing import Any
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.services.common.ids import is_name
-from tocsin.services.jobs.managed import managed_job_name
+from tocsin.services.jobs.runner_managed import managed_job_name
 from tocsin.standalone.runner.config import JOB_KEYS, TARGET_KEYS
 
 

@@ -17,7 +17,7 @@ from tocsin.services.access.random_secrets import new_key_secret
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.common.upgrades import require_format
+from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.runners.registry import (
     AllowSchedules,

@@ -21,7 +21,7 @@ from tocsin.domain.runners.model import Runner, RunnerHost
 from tocsin.domain.runners.run_admission import is_worth_offering, overlap_per_runner
 from tocsin.domain.targets.base import lane_for_key
 from tocsin.domain.targets.command import CommandTarget
-from tocsin.services.executions.deferred import DeferredService
+from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.runners.presence import RunnerPresence, UnconfirmedRuns
 from tocsin.services.runners.runs import MAX_LISTED, run_id
 from tocsin.store.port import DeferredStore, RunnerStore

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.runners.absence import unconfirmed_claims
+from tocsin.domain.runners.absent_runners import unconfirmed_claims
 from tocsin.domain.runners.instances import admit_instance, instance_id
 from tocsin.domain.runners.model import Runner, RunnerHost, RunnerStatus
 from tocsin.services.runners.runs import MAX_LISTED, run_id

@@ -9,8 +9,8 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.access.grants import Action
 from tocsin.domain.access.keys import secret_hash
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -23,10 +23,10 @@ from tocsin.domain.formats import DRAIN
 from tocsin.domain.instant import Millis
 from tocsin.domain.runners.model import LABEL, LABEL_RULE, MAX_LABELS, Instances, Runner
 from tocsin.services.access.random_secrets import new_runner_key
+from tocsin.services.common.if_match import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.common.upgrades import UpgradeGuard, require_format
+from tocsin.services.common.upgrade_guard import UpgradeGuard, require_format
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.runners.schedules import ScheduleService
 from tocsin.store.port import AuditStore, NodeReader, RunnerStore
 

@@ -15,7 +15,7 @@ from tocsin.domain.executions.model import ErrorKind, Execution, State
 from tocsin.domain.executions.output_keywords import search_output
 from tocsin.domain.instant import Millis
 from tocsin.domain.runners import command_runs
-from tocsin.domain.runners.absence import drop_runner, drop_waiting_runner
+from tocsin.domain.runners.absent_runners import drop_runner, drop_waiting_runner
 from tocsin.domain.runners.command_runs import (
     ALL_RUNNERS,
     CommandResult,
@@ -30,9 +30,9 @@ from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.group_commit import GroupCommit
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.executions.deferred import DeferredService
+from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.runners.early_takes import EarlyRunRequests
-from tocsin.services.secrets.vault import Vault
+from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import DeferredStore, ExecutionStore, RunnerReader
 from tocsin.store.port.deferred import UpcomingAttempt
 

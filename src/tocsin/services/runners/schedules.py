@@ -9,7 +9,7 @@ from typing import Any
 from msgspec.structs import replace
 
 from tocsin.domain.access.audit import Actor, AuditEntry
-from tocsin.domain.access.grants import UNLIMITED
+from tocsin.domain.access.permissions import UNLIMITED
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -22,9 +22,9 @@ from tocsin.domain.formats import FILE_PAUSE, RETIREMENT
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.runners.model import Runner
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.common.upgrades import UpgradeGuard
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.jobs.dependencies import parents_first
-from tocsin.services.jobs.managed import managed_job_name, may_maintain
+from tocsin.services.jobs.runner_managed import managed_job_name, may_maintain
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, Result, UpsertedJob
 from tocsin.services.runners.definitions import build_definition

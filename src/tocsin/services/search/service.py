@@ -3,7 +3,7 @@
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
-from tocsin.domain.access.grants import ALL_NAMESPACES, Action
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Action
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, SECRET

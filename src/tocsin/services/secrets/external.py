@@ -15,7 +15,7 @@ from tocsin.domain.secrets.external_sources import (
     is_under_roots,
 )
 from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
-from tocsin.services.secrets.readers import SecretReader, SourceError, SourceOutage
+from tocsin.services.secrets.external_readers import SecretReader, SourceError, SourceOutage
 from tocsin.services.secrets.schemas import MAX_VALUE, MIN_VALUE
 
 log = structlog.stdlib.get_logger("tocsin.secrets")

@@ -20,18 +20,18 @@ from tocsin.domain.secrets.references import SIGNING, SIGNING_PREFIX, SecretUnav
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
 from tocsin.services.alerts.channels import decrypted_settings
 from tocsin.services.common.durations import require_duration
+from tocsin.services.common.if_match import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrades import require_format
+from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import validate_input
-from tocsin.services.common.versions import MAX_ATTEMPTS, VersionCondition, require_version
+from tocsin.services.secrets.cache import Vault, encryption_context
 from tocsin.services.secrets.encryption import Cipher
-from tocsin.services.secrets.readers import SourceError, SourceOutage
+from tocsin.services.secrets.external_readers import SourceError, SourceOutage
 from tocsin.services.secrets.schemas import (
     MAX_VALUE,
     RotationIn,
     SecretIn,
 )
-from tocsin.services.secrets.vault import Vault, encryption_context
 from tocsin.store.port import (
     AuditStore,
     DocumentStore,

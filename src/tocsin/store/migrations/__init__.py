@@ -11,8 +11,8 @@ from pathlib import Path
 
 from sqlalchemy import Connection, inspect, text
 
+from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import SchemaMismatch
-from tocsin.domain.findings import Finding
 from tocsin.store.migrations import legacy
 
 REVISIONS = (

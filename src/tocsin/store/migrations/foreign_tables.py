@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterable
 
-from tocsin.domain.findings import Finding
+from tocsin.domain.doctor_findings import Finding
 from tocsin.store.sql.all_tables import metadata
 
 OWN_NAMES = frozenset(metadata.tables) | {

@@ -40,6 +40,7 @@ from tocsin.store.port.executions import (
     ExecutionStore,
 )
 from tocsin.store.port.hooks import HookStore
+from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.port.jobs import (
     CreateOutcome,
     JobBatch,
@@ -59,7 +60,6 @@ from tocsin.store.port.outbox import OutboxStore
 from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.pools import PoolStore
 from tocsin.store.port.reliability import ReliabilityStore
-from tocsin.store.port.requests import IdempotentRequest
 from tocsin.store.port.runners import RunnerDeletionStore, RunnerReader, RunnerStore
 from tocsin.store.port.search import SearchStore
 from tocsin.store.port.secrets import SecretStore, StoredSecret

@@ -7,10 +7,10 @@ from typing import Protocol
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.alerts.incident import Severity, Subject
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.value import Value

@@ -8,7 +8,7 @@ from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.backfills.selection import PeriodHistory
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
-from tocsin.store.port.requests import IdempotentRequest
+from tocsin.store.port.idempotency_keys import IdempotentRequest
 
 
 class BackfillStore(Protocol):

@@ -4,7 +4,7 @@ from collections.abc import Awaitable, Callable, Collection, Sequence
 from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
-from tocsin.domain.claims.planning import ClaimWindow, FirePlan, LiveCounts, Timer
+from tocsin.domain.claims.misfire_and_overlap import ClaimWindow, FirePlan, LiveCounts, Timer
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job

@@ -5,12 +5,12 @@ from dataclasses import dataclass
 from typing import Protocol, TypeAlias
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.claims.planning import LiveCounts, OverlapDecision
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, OverlapDecision
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.port.page import Cursor, Page
-from tocsin.store.port.requests import IdempotentRequest
 
 AdmissionCheck: TypeAlias = Callable[[Job, LiveCounts], OverlapDecision]
 

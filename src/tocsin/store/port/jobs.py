@@ -7,15 +7,15 @@ from typing import Literal, Protocol, TypeAlias
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.clock_rewind import RewindPlan
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import CapacityExceeded, FieldProblem
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.lifecycle import JobChange, JobView, NewJob
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.value import Value
+from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.port.page import Cursor, Page
-from tocsin.store.port.requests import IdempotentRequest
 
 COUNTED_PAGES = 11
 """The pages of a ``ScheduledJobList`` that are counted: the listed one and ten more."""

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus

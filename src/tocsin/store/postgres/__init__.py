@@ -8,11 +8,11 @@
 - ``schema``: migration and schema checks
 - ``checks``, ``blockers``: whether a database is suitable, and who holds locks in it
 - ``autovacuum``, ``snapshots``: interrupting a vacuum, and finding what holds it back
-- ``notifications``: messages between nodes
+- ``listen_notify``: messages between nodes
 - ``errors``: error translation
 """
 
-from tocsin.store.postgres.notifications import PostgresNotifications
+from tocsin.store.postgres.listen_notify import PostgresNotifications
 from tocsin.store.postgres.schema import (
     check_database,
     check_schema,

@@ -9,8 +9,8 @@ from collections.abc import Iterable
 
 from sqlalchemy import Connection
 
+from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.duration import format_duration
-from tocsin.domain.findings import Finding
 from tocsin.store.migrations.foreign_tables import list_names
 from tocsin.store.postgres.checks import OWN_TABLES, table_parameters
 from tocsin.store.postgres.statements import raw_connection

@@ -2,7 +2,7 @@
 
 from sqlalchemy import Connection
 
-from tocsin.domain.findings import Finding
+from tocsin.domain.doctor_findings import Finding
 from tocsin.store import migrations
 from tocsin.store.migrations.foreign_tables import (
     OWN_NAMES,

@@ -8,8 +8,8 @@ from threading import Timer
 from psycopg.errors import DeadlockDetected, LockNotAvailable
 from sqlalchemy import Connection
 
+from tocsin.domain.doctor_findings import CheckResult, Finding, FindingReporter
 from tocsin.domain.errors import SchemaMismatch, StoreUnavailable
-from tocsin.domain.findings import CheckResult, Finding, FindingReporter
 from tocsin.store import migrations
 from tocsin.store.postgres.autovacuum import suspend_autovacuum
 from tocsin.store.postgres.blockers import find_blockers, find_lock_holders

@@ -2,7 +2,7 @@
 
 from sqlalchemy import Connection
 
-from tocsin.domain.findings import CheckResult, Finding
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.store.postgres.blockers import describe_holder, remedy_for
 from tocsin.store.postgres.statements import raw_connection
 

@@ -9,7 +9,7 @@ import structlog
 from psycopg.errors import UniqueViolation
 from sqlalchemy import Connection
 
-from tocsin.domain.claims.planning import LiveCounts, Timer
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, Timer
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.postgres.arrays import array_literal, column_arrays

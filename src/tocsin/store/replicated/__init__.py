@@ -9,6 +9,6 @@
 - ``writer``: group commit
 - ``log``: the entry format and ordered reads
 - ``replica_file``, ``readers``: writing and reading the file
-- ``hashes``, ``digest``: scheduling and computing content hashes
+- ``checksum_schedule``, ``checksum``: scheduling and computing content hashes
 - ``session``: SQLite's session extension
 """

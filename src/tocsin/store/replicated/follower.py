@@ -8,14 +8,14 @@ from functools import partial
 
 from tocsin.domain.errors import StoreError, StoreFull, StoreUnavailable
 from tocsin.store.port.replication import Consensus
+from tocsin.store.replicated.checksum_schedule import BackgroundHasher
 from tocsin.store.replicated.election import CAMPAIGN_DELAY, Term, campaign_for_leader
-from tocsin.store.replicated.hashes import BackgroundHasher
 from tocsin.store.replicated.log import RETRY_DELAY, LogRecord, read_log
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.replicated.roster import LEADER, Leader
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import POLL_INTERVAL, ReplicaStatus
-from tocsin.store.sqlite.runner import BlockingRunner
+from tocsin.store.sqlite.threads import BlockingRunner
 
 READ_AHEAD_CHUNKS = 64
 """Maximum log chunks buffered before they are applied."""

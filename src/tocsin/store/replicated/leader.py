@@ -9,14 +9,14 @@ import structlog
 
 from tocsin.domain.errors import SchemaMismatch, StoreError
 from tocsin.store.port.replication import Consensus
+from tocsin.store.replicated.checksum_schedule import BackgroundHasher
 from tocsin.store.replicated.election import CAMPAIGN_DELAY, Term, resign_leadership
-from tocsin.store.replicated.hashes import BackgroundHasher
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.replicated.roster import LEADER
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import POLL_INTERVAL, ReplicaStatus
 from tocsin.store.replicated.writer import GroupWriter
-from tocsin.store.sqlite.runner import BlockingRunner
+from tocsin.store.sqlite.threads import BlockingRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 

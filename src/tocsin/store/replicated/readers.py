@@ -11,11 +11,11 @@ from typing import TypeVar
 from sqlalchemy import Connection
 
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.store.replicated.digest import hash_all_rows
+from tocsin.store.replicated.checksum import hash_all_rows
 from tocsin.store.replicated.replica_file import open_reader, translate_replica_errors
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.sqlite.engine import ConnectionPool
-from tocsin.store.sqlite.runner import BlockingRunner
+from tocsin.store.sqlite.threads import BlockingRunner
 
 T = TypeVar("T")
 

@@ -21,10 +21,10 @@ from tocsin.domain.errors import (
     StoreUnavailable,
 )
 from tocsin.store.port.replication import Consensus, Peers
+from tocsin.store.replicated.checksum_schedule import BackgroundHasher
 from tocsin.store.replicated.decisions import usable_replicas
 from tocsin.store.replicated.election import CAMPAIGN_DELAY, resign_leadership
 from tocsin.store.replicated.follower import FollowerLoop
-from tocsin.store.replicated.hashes import BackgroundHasher
 from tocsin.store.replicated.leader import LeaderLoop
 from tocsin.store.replicated.log import LOG, RETRY_DELAY
 from tocsin.store.replicated.readers import ReplicaReaders
@@ -34,7 +34,7 @@ from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import ReplicaOptions, ReplicaStatus
 from tocsin.store.replicated.writer import GroupWriter
 from tocsin.store.sql.common.base import WriteKind
-from tocsin.store.sqlite.runner import BlockingRunner
+from tocsin.store.sqlite.threads import BlockingRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
 

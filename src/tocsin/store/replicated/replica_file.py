@@ -15,7 +15,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.store import migrations
 from tocsin.store.migrations import legacy
 from tocsin.store.replicated import session
-from tocsin.store.replicated.digest import table_names
+from tocsin.store.replicated.checksum import table_names
 from tocsin.store.replicated.log import EntryKind, LogEntry, LogRecord
 from tocsin.store.replicated.session import ReplicaUnusable, Session, UniqueConflict
 from tocsin.store.sqlite.checkpoints import CHECKPOINT_PAGES

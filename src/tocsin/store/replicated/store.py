@@ -13,7 +13,7 @@ from typing import Any, TypeVar
 from sqlalchemy import Connection
 from typing_extensions import override
 
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.deferred.attempts import DeferredAttempt
 from tocsin.domain.errors import NotFound, NotLeader, StoreUnavailable
 from tocsin.domain.executions import after_attempt

@@ -19,8 +19,8 @@ from tocsin.domain.errors import (
 from tocsin.store.replicated.election import Term
 from tocsin.store.replicated.replica_file import ReplicaFile
 from tocsin.store.sqlite.errors import translate_error
-from tocsin.store.sqlite.runner import BlockingRunner
 from tocsin.store.sqlite.statements import raw_connection
+from tocsin.store.sqlite.threads import BlockingRunner
 
 T = TypeVar("T")
 

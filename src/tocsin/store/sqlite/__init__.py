@@ -3,18 +3,18 @@
 - ``store``: the ``Store`` implementation
 - ``statements``, ``queries``: per-fire and bulk statements, and their SQL
 - ``engine``: connections and transactions
-- ``runner``: threaded or inline execution
+- ``threads``: threaded or inline execution
 - ``schema``: migration and schema checks
 - ``checks``, ``integrity``: whether a file is suitable and intact, and who locks it
-- ``upkeep``: backup and compaction
+- ``backup_and_compaction``: backup and compaction
 - ``errors``: error translation
 """
 
 from tocsin.store.sqlite.checks import check_database, list_blockers, try_write
 from tocsin.store.sqlite.integrity import find_damage
-from tocsin.store.sqlite.runner import BlockingRunner, InlineRunner, ThreadRunner
 from tocsin.store.sqlite.schema import check_schema, migrate
 from tocsin.store.sqlite.store import SqliteStore
+from tocsin.store.sqlite.threads import BlockingRunner, InlineRunner, ThreadRunner
 
 __all__ = [
     "BlockingRunner",

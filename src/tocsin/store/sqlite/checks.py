@@ -7,7 +7,7 @@ from pathlib import Path
 
 from sqlalchemy import Connection
 
-from tocsin.domain.findings import Finding
+from tocsin.domain.doctor_findings import Finding
 from tocsin.store import migrations
 from tocsin.store.migrations.foreign_tables import OWN_NAMES, find_replaced_tables, find_taken_names
 from tocsin.store.sql.common.errors import translated_errors

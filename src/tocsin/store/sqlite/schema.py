@@ -9,8 +9,8 @@ from sqlalchemy import Connection
 from sqlalchemy.dialects import sqlite as dialect
 from sqlalchemy.schema import CreateIndex, CreateTable, DDLElement
 
+from tocsin.domain.doctor_findings import FindingReporter
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.domain.findings import FindingReporter
 from tocsin.store import migrations
 from tocsin.store.sql.all_tables import metadata
 from tocsin.store.sql.common.errors import translated_errors

@@ -13,7 +13,7 @@ import orjson
 import structlog
 from sqlalchemy import Connection
 
-from tocsin.domain.claims.planning import LiveCounts, Timer
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, Timer
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.common.ids import duplicate_ids, min_id_at_time

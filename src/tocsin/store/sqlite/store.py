@@ -13,9 +13,9 @@ from tocsin.store import migrations
 from tocsin.store.sql.common.base import WriteKind
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.engine import MEMORY, ConnectionPool
-from tocsin.store.sqlite.runner import BlockingRunner, ThreadRunner
 from tocsin.store.sqlite.schema import create_tables
 from tocsin.store.sqlite.statements import SqliteStatements
+from tocsin.store.sqlite.threads import BlockingRunner, ThreadRunner
 
 T = TypeVar("T")
 

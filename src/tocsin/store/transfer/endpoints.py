@@ -9,8 +9,8 @@ from typing import Any, TypeAlias
 
 from sqlalchemy import Connection, NullPool, Table, create_engine
 
+from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.findings import Finding
 from tocsin.domain.instant import Millis
 from tocsin.store.postgres import checks as postgres_checks
 from tocsin.store.postgres import database, partitions

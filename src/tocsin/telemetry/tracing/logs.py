@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 
 from tocsin.domain.calls.traces import trace_id_of
-from tocsin.engine.outcomes import LogEvent
+from tocsin.engine.outcome_log import LogEvent
 
 _enabled = False
 _bound: ContextVar[dict[str, str]] = ContextVar("trace_fields")

@@ -4,7 +4,7 @@ from opentelemetry.context import Context
 from opentelemetry.trace import SpanKind, StatusCode, Tracer
 
 from tocsin.domain.alerts.notification import Notification
-from tocsin.engine.notifier import Notifier
+from tocsin.engine.notifier_port import Notifier
 from tocsin.telemetry.tracing.logs import bind_trace_id
 
 

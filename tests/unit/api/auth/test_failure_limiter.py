@@ -1,6 +1,6 @@
 """Throttling clients that guess keys."""
 
-from tests.api.access import Watch
+from tests.api.access.callers import Watch
 from tocsin.api.auth.failure_limiter import (
     FREE_FAILURES,
     MAX_ADDRESSES,

@@ -8,7 +8,7 @@ import pytest
 import uvloop
 
 from tocsin.api.server.server import Config, Server
-from tocsin.node.replication.servers import not_ready_app
+from tocsin.node.replication.placeholder_api import not_ready_app
 
 
 # Before the third turn uvloop has not handed the socket over, and drops it by itself.

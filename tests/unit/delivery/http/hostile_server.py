@@ -34,9 +34,9 @@ from tocsin.delivery.http import (
     connect,
     fast_path,
     response,
-    trace,
 )
 from tocsin.delivery.http import outcome as outcome_module
+from tocsin.delivery.http import timings as trace
 from tocsin.delivery.http.connection import Connection
 
 OK = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"

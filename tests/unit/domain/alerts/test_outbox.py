@@ -10,9 +10,9 @@ from tests.support.alert_desk import AlertDesk, delivered
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.engine_lab import turns
 from tests.support.stores import InMemory
-from tocsin.domain.alerts.lifecycle import acknowledge_incident
+from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.engine.notifier import NotificationError
+from tocsin.engine.notifier_port import NotificationError
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import pytest
 
 from tocsin.delivery.http import EgressGuard
 from tocsin.domain.calls.egress import EgressRules
-from tocsin.domain.calls.networks import (
+from tocsin.domain.calls.private_addresses import (
     literal_address,
     parse_address,
     requires_network_rule,
@@ -281,7 +281,7 @@ def test_decisions_are_cached() -> None:
 
 
 def test_the_guard_does_not_grow_without_bounds(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("tocsin.delivery.http.guard._MAX_CACHED", 10)
+    monkeypatch.setattr("tocsin.delivery.http.egress_guard._MAX_CACHED", 10)
     guard = EgressGuard(EgressRules())
     for port in range(1, 100):
         assert guard.check("example.com", port, "127.0.0.1") is not None

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from tocsin.domain.executions.excerpts import summary_line
+from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.secrets.text_masking import mask_credentials
 
 

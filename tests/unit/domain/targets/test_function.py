@@ -4,7 +4,7 @@ from msgspec.structs import replace
 
 from tests.support import build
 from tocsin.domain.alerts.job_signals import overrun_signal
-from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.schedule import Cron, Schedule
 from tocsin.domain.targets.function import FunctionTarget

@@ -7,7 +7,7 @@ import pytest
 from tests.support.build import NO_LIMITS, NOW, claim_request, new_job, node
 from tests.support.engine_lab import Bench, play, target_job, turns
 from tests.support.stores import InMemory
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import LeaseRevoked, StoreUnavailable
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis

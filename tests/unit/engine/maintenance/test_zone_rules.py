@@ -9,7 +9,7 @@ from tests.support.build import HOUR, MINUTE, cron, job, node
 from tests.support.drive import add
 from tests.support.engine_lab import play
 from tests.support.stores import InMemory
-from tocsin.domain.claims.planning import Timer, first_timer
+from tocsin.domain.claims.misfire_and_overlap import Timer, first_timer
 from tocsin.domain.claims.zone_changes import activate_zone_rules
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.jobs.model import Job

@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.services.access.sign_in import SignInService
+from tocsin.services.access.authentication import SignInService
 
 
 @pytest.fixture

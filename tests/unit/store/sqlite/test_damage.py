@@ -23,7 +23,7 @@ from tests.support.build import (
     succeed,
 )
 from tests.support.drive import claim, jobs, record
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import (
     InvalidInput,
     SchemaMismatch,

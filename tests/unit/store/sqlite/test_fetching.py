@@ -8,7 +8,7 @@ import pytest
 
 from tests.support.build import NO_LIMITS, NOW, claim_request, job, new_job, node
 from tests.support.one_connection import Within
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.jobs.model import Overlap
 from tocsin.store.sqlite import migrate
 from tocsin.store.sqlite.batches import MAX_DOCUMENT, fetch_all

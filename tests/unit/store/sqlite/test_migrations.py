@@ -14,7 +14,7 @@ from alembic.script import ScriptDirectory
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job, node
 from tests.support.migrations import upgrade_to
 from tests.support.one_connection import Within, with_claim_schema
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import SchemaMismatch
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store import migrations

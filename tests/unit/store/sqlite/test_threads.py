@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.build import MINUTE, NO_LIMITS, NOW, claim_request, every, job, new_job, node
 from tests.support.process import WAIT_TIMEOUT, wait_until
-from tocsin.domain.claims.planning import plan_fires
+from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.store.port import ClaimResult
 from tocsin.store.sqlite import InlineRunner, SqliteStore, ThreadRunner, migrate
 

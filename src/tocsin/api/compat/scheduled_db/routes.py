@@ -5,7 +5,7 @@ from collections import Counter
 from fastapi import APIRouter, Request, Response
 
 from tocsin.api.auth.authenticator import check_permission, get_caller
-from tocsin.api.auth.permissions import RoutePermission, requires
+from tocsin.api.auth.route_requirements import RoutePermission, requires
 from tocsin.api.compat.jobs import DialectJobs
 from tocsin.api.compat.request_fields import RequestFields
 from tocsin.api.compat.scheduled_db import nodes, status
@@ -22,7 +22,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.api.system.metrics import metrics_endpoint
-from tocsin.domain.access.grants import Action
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.jobs.codec import json_text
 from tocsin.domain.jobs.model import JobStatus, Json

@@ -5,8 +5,8 @@ from dataclasses import asdict
 from typing import Any
 
 from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject, JsonText
-from tocsin.domain.access.grants import Action, Grant, Role
 from tocsin.domain.access.keys import ApiKey, KeyOrigin
+from tocsin.domain.access.permissions import Action, Grant, Role
 from tocsin.domain.jobs.model import Json
 from tocsin.store.sql.common.rows import dump_json, load_json, sanitize_text
 

@@ -20,8 +20,8 @@ from sqlalchemy.exc import IntegrityError
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.access.grants import ALL_NAMESPACES, UNLIMITED
 from tocsin.domain.access.keys import ApiKey, KeyOrigin, Session
+from tocsin.domain.access.permissions import ALL_NAMESPACES, UNLIMITED
 from tocsin.domain.instant import Millis
 from tocsin.store.port import AccessStore, KeyCount
 from tocsin.store.sql.access.audit import (

@@ -19,7 +19,7 @@ from sqlalchemy import (
     tuple_,
 )
 
-from tocsin.domain.alerts.state import IncidentState
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.page import Page

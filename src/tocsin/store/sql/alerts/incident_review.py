@@ -7,9 +7,9 @@ from sqlalchemy import Connection, bindparam, select, text, update
 
 from tocsin.domain.alerts.grouping import MAX_SUBJECTS
 from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.lifecycle import review_incident
-from tocsin.domain.alerts.policy import AlertPolicy
-from tocsin.domain.alerts.state import IncidentMembership, IncidentState
+from tocsin.domain.alerts.incident_lifecycle import review_incident
+from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.alerts.subjects import refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships

@@ -7,9 +7,9 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import ColumnElement, Connection, Select, bindparam, func, or_, select, text, update
 
-from tocsin.domain.alerts.policy import AlertPolicy
-from tocsin.domain.alerts.reconcile import OutboxEntry, reconcile_outbox
-from tocsin.domain.alerts.state import IncidentMembership, IncidentState
+from tocsin.domain.alerts.due_notifications import OutboxEntry, reconcile_outbox
+from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.instant import Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, IncidentView
 from tocsin.store.sql.alerts.outbox_rows import (

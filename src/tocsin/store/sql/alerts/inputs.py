@@ -9,8 +9,8 @@ from sqlalchemy import Connection, bindparam, func, or_, select, text
 from tocsin.domain.alerts.blocked_runs import upstream_key
 from tocsin.domain.alerts.grouping import GroupingInput
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident_state import REOPEN_WITHIN, IncidentMembership, IncidentState
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.alerts.state import REOPEN_WITHIN, IncidentMembership, IncidentState
 from tocsin.domain.alerts.subjects import SubjectInfo, job_info, monitor_info
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis, format_instant

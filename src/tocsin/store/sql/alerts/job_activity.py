@@ -7,8 +7,8 @@ from typing import Any
 from sqlalchemy import Connection, Row, bindparam, func, select, text
 
 from tocsin.domain.alerts.job_deadlines import Allowance, next_fire_time
-from tocsin.domain.alerts.job_problems import SKIP_WINDOW, JobActivity
-from tocsin.domain.alerts.policy import DEFAULT_RULE, AlertPolicy, Rule
+from tocsin.domain.alerts.overdue_jobs import SKIP_WINDOW, JobActivity
+from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy, Rule
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import StoreCorrupt

@@ -7,10 +7,14 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, case, delete, func, select, text, update
 from typing_extensions import override
 
-from tocsin.domain.alerts.digest import MAX_INCIDENTS
-from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.policy import FOREVER, AlertPolicy
-from tocsin.domain.alerts.reconcile import (
+from tocsin.domain.alerts.channel_rate_limit import (
+    ChannelState,
+    MessageBatch,
+    acquire_channel,
+    next_batch,
+    release_channel,
+)
+from tocsin.domain.alerts.due_notifications import (
     PERMANENT_ERROR_RETRY,
     MessagePriority,
     OutboxEntry,
@@ -20,13 +24,9 @@ from tocsin.domain.alerts.reconcile import (
     retry_delay,
     schedule_notification,
 )
-from tocsin.domain.alerts.throttle import (
-    ChannelState,
-    MessageBatch,
-    acquire_channel,
-    next_batch,
-    release_channel,
-)
+from tocsin.domain.alerts.incident_digest import MAX_INCIDENTS
+from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.outbox import Message, MessagePart, OutboxStore, QueuedOutput

@@ -7,10 +7,10 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, or_, select, text, update
 
+from tocsin.domain.alerts.channel_rate_limit import ChannelState
+from tocsin.domain.alerts.due_notifications import OutboxEntry, build_notified_state
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.reconcile import OutboxEntry, build_notified_state
-from tocsin.domain.alerts.state import IncidentState
-from tocsin.domain.alerts.throttle import ChannelState
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.tables import HAS_PENDING, channel_states, notices, output_messages
 from tocsin.store.sql.common.ids import sorted_chunks

@@ -9,7 +9,12 @@ from sqlalchemy import Connection, select
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
-from tocsin.domain.alerts.policy import AlertPolicy, BoardRoute, RoutableChannel, Silence
+from tocsin.domain.alerts.rules_and_silences import (
+    AlertPolicy,
+    BoardRoute,
+    RoutableChannel,
+    Silence,
+)
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.common.rows import load_json, sanitize_text

@@ -9,8 +9,8 @@ from sqlalchemy import Connection, bindparam, func, or_, select, text, union
 
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses, stands_for
-from tocsin.domain.alerts.job_problems import prevents_recovery
 from tocsin.domain.alerts.job_signals import recovery_signal
+from tocsin.domain.alerts.overdue_jobs import prevents_recovery
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, fire_time_from_id
 from tocsin.domain.instant import Millis

@@ -16,10 +16,10 @@ from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import Subject, SubjectKind
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
-from tocsin.domain.alerts.policy import FOREVER, NO_LIMITS, AlertPolicy, RunLimits
+from tocsin.domain.alerts.rules_and_silences import FOREVER, NO_LIMITS, AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.port.alerts import (

@@ -12,12 +12,12 @@ import structlog
 from sqlalchemy import Connection, bindparam, exists, func, or_, select, text, union_all
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.job_deadlines import START_WITHIN, grace_after_outage
-from tocsin.domain.alerts.job_problems import check_job
 from tocsin.domain.alerts.job_signals import failure_signal
-from tocsin.domain.alerts.lifecycle import ONE_OFF_EXPIRY
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
-from tocsin.domain.alerts.policy import FOREVER, RunLimits
+from tocsin.domain.alerts.overdue_jobs import check_job
+from tocsin.domain.alerts.rules_and_silences import FOREVER, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.attempts import missing_worker_signal
 from tocsin.domain.errors import StoreCorrupt

@@ -8,7 +8,7 @@ import structlog
 from sqlalchemy.exc import SQLAlchemyError
 
 from tocsin.domain.alerts.grouping import apply_signals
-from tocsin.domain.alerts.policy import FOREVER
+from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships

@@ -23,7 +23,7 @@ from tocsin.domain.executions.run_context import context_from_text
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.backfills import BackfillStore
-from tocsin.store.port.requests import IdempotentRequest
+from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.backfills.rows import (
     BACKFILL,

@@ -15,7 +15,7 @@ from sqlalchemy import (
 )
 
 from tocsin.domain.claims.clock_rewind import RewindPlan
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job, JobStatus

@@ -12,7 +12,13 @@ from typing import Any, TypeAlias, TypeVar
 import structlog
 from msgspec.structs import replace
 
-from tocsin.domain.claims.planning import ClaimWindow, FirePlan, LiveCounts, Timer, is_replaceable
+from tocsin.domain.claims.misfire_and_overlap import (
+    ClaimWindow,
+    FirePlan,
+    LiveCounts,
+    Timer,
+    is_replaceable,
+)
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Execution, Reason, State, close_execution

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 from sqlalchemy import Connection, bindparam, false, func, select, true, union_all
 
-from tocsin.domain.claims.planning import apply_overlap_policy
+from tocsin.domain.claims.misfire_and_overlap import apply_overlap_policy
 from tocsin.domain.executions.model import State, execution_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Overlap

@@ -15,7 +15,7 @@ import msgspec
 import structlog
 from msgspec.structs import replace
 
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import context_from_text, context_to_text

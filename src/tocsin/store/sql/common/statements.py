@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Protocol, TypeAlias, TypeVar
 from msgspec import Struct
 from sqlalchemy import Connection
 
-from tocsin.domain.claims.planning import LiveCounts, Timer
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, Timer
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 
 from sqlalchemy import Connection
 
-from tocsin.domain.alerts.policy import FOREVER
+from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.dependencies.pairing import ParentResult
 from tocsin.domain.executions.model import Execution

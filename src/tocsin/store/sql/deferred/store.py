@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, tuple_, update
 from typing_extensions import override
 
-from tocsin.domain.alerts.policy import AlertPolicy
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import REVIEW_INTERVAL, DeferredAttempt, DeferredRun, Phase
 from tocsin.domain.deferred.timeouts import check_timeouts
@@ -21,7 +21,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.pools.model import requested_hold
-from tocsin.domain.runners.absence import misses_runner, review_runners
+from tocsin.domain.runners.absent_runners import misses_runner, review_runners
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.store.port.deferred import (
     DeferredStore,

@@ -11,7 +11,7 @@ from typing import Any
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
 
-from tocsin.domain.claims.planning import (
+from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     apply_overlap_policy,
     is_replaceable,

@@ -9,7 +9,7 @@ from tocsin.domain.alerts.job_signals import describe_signal
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.deferred.attempts import Phase, attempt_so_far
 from tocsin.domain.executions.model import Attempt, Execution
-from tocsin.domain.executions.terminal import plain_text
+from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.registry import UnknownTarget

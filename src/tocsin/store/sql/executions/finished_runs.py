@@ -7,7 +7,7 @@ because its locks are the last in ``LOCK_ORDER``. A step that has nothing to do 
 from collections.abc import Callable, Sequence
 from collections.abc import Set as AbstractSet
 
-from tocsin.domain.alerts.policy import NO_LIMITS, RunLimits
+from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
 from tocsin.domain.executions.finished_runs import Outcomes
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis

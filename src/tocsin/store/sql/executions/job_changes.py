@@ -4,7 +4,7 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
 
-from tocsin.domain.claims.planning import LiveCounts
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.executions.job_changes import affects_waiting, revise_waiting
 from tocsin.domain.executions.model import Execution, Reason, State

@@ -13,7 +13,7 @@ from sqlalchemy import (
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.claims.planning import LiveCounts, is_replaceable
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, is_replaceable
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import Millis

@@ -13,7 +13,7 @@ from sqlalchemy import (
     update,
 )
 
-from tocsin.domain.claims.planning import may_skip_fires
+from tocsin.domain.claims.misfire_and_overlap import may_skip_fires
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution

@@ -6,7 +6,7 @@ from threading import Lock
 import structlog
 from sqlalchemy import Connection
 
-from tocsin.domain.alerts.policy import NO_LIMITS
+from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.ids import CHUNK

@@ -10,7 +10,7 @@ from tocsin.domain.alerts.job_signals import (
     miss_signal,
     recovery_signal,
 )
-from tocsin.domain.alerts.policy import NO_LIMITS, RunLimits
+from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.finished_runs import Outcomes, Streaks
 from tocsin.domain.executions.model import Execution

@@ -11,7 +11,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.grouping import pausing_rule
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis

@@ -6,7 +6,7 @@ from functools import partial
 from sqlalchemy import Connection
 from typing_extensions import override
 
-from tocsin.domain.claims.planning import Timer
+from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import Millis
 from tocsin.domain.stats.counters import ExecutionCounters

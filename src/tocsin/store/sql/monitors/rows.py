@@ -16,8 +16,8 @@ from pydantic import TypeAdapter, ValidationError
 from pydantic_core import PydanticSerializationError
 
 from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.alerts.state import IncidentState
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import StoreCorrupt

@@ -5,8 +5,8 @@ Every write holds the incident lock.
 
 from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
+from tocsin.domain.alerts.due_notifications import retry_delay
 from tocsin.domain.alerts.notification import ReportSummary
-from tocsin.domain.alerts.reconcile import retry_delay
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.period import Day
 from tocsin.store.port.documents import Document, DocumentKind

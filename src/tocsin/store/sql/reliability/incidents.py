@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from sqlalchemy import ColumnElement, Connection, Table, bindparam, select
 
 from tocsin.domain.alerts.incident import Closing, Subject, SubjectKind, measure_downtime
-from tocsin.domain.alerts.state import IncidentState
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.instant import DAY
 from tocsin.domain.reliability.period import Period
 from tocsin.domain.reliability.report import IncidentRecord

@@ -5,7 +5,7 @@ from typing import TypeAlias
 
 from sqlalchemy import Connection, func, select
 
-from tocsin.domain.access.grants import DEFAULT_NAMESPACE
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import StorageUsage
 from tocsin.store.sql.stats.tables import counters

@@ -1,0 +1,66 @@
+"""Route permissions, declared with ``@requires``. A route without one fails at startup."""
+
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any, TypeVar
+
+from tocsin.domain.access.permissions import Action
+
+_PERMISSION_ATTRIBUTE = "tocsin_need"
+
+F = TypeVar("F", bound=Callable[..., Any])
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RoutePermission:
+    """The permission that a route requires."""
+
+    public: bool = False
+    """Whether the route can be called without a key."""
+    action: Action | None = None
+    """The action that the key must allow; ``None`` accepts any valid key."""
+    all_tags: bool = False
+    """Whether the key must be free of tag restrictions."""
+    all_namespaces: bool = False
+    """Whether the key must be valid in all namespaces."""
+    namespaced: bool = True
+    """Whether the route acts on one namespace, which the request may name."""
+    during_outage: bool = False
+    """Whether a key that called the route recently is accepted while the database is down."""
+
+    def __call__(self, endpoint: F) -> F:
+        """Declare that an endpoint requires this permission."""
+        setattr(endpoint, _PERMISSION_ATTRIBUTE, self)
+        return endpoint
+
+
+def requires(
+    action: Action,
+    *,
+    all_tags: bool = False,
+    all_namespaces: bool = False,
+    during_outage: bool = False,
+) -> RoutePermission:
+    """Mark a route as requiring permission for ``action`` in the request's namespace."""
+    return RoutePermission(
+        action=action, all_tags=all_tags, all_namespaces=all_namespaces, during_outage=during_outage
+    )
+
+
+def requires_key() -> RoutePermission:
+    """Require any valid key or session."""
+    return RoutePermission()
+
+
+def public_route() -> RoutePermission:
+    """Mark a route as public."""
+    return RoutePermission(public=True, namespaced=False)
+
+
+def get_route_permission(endpoint: Callable[..., Any]) -> RoutePermission:
+    """Return an endpoint's declared permission; raises ``TypeError`` if it has none."""
+    permission = getattr(endpoint, _PERMISSION_ATTRIBUTE, None)
+    if not isinstance(permission, RoutePermission):
+        name = getattr(endpoint, "__qualname__", repr(endpoint))
+        raise TypeError(f"the route {name} does not declare what it needs: see {__name__}")
+    return permission

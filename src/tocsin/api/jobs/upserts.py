@@ -1,0 +1,65 @@
+"""Routes that upsert and compare jobs in bulk."""
+
+from fastapi import FastAPI, Request, Response
+
+from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.auth.route_requirements import requires
+from tocsin.api.context import ApiContext
+from tocsin.api.http.body import read_json
+from tocsin.api.http.openapi import request_docs, response_docs
+from tocsin.api.jobs.examples import BATCH, BATCH_PUT
+from tocsin.api.jobs.interpreter_tuning import tune_for_batch
+from tocsin.api.jobs.routes import PREFIX
+from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
+from tocsin.domain.access.permissions import Action
+from tocsin.services.jobs.schemas import BatchIn
+from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter
+
+COMPARE = f"{PREFIX}:compare"
+_PUT = (
+    "Creates or replaces each job independently, like a `PUT` to its name. A rejected job does "
+    "not affect the others, and an unchanged job is not written. The response is 200, with a "
+    "result for each job in request order. Safe to repeat.\n"
+)
+_COMPARE = (
+    "Returns what a `PUT` of each named job would do, and changes nothing. Omitted fields take "
+    "the server's defaults. Needs only read permission, and counts as a read.\n"
+)
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the bulk upsert and compare routes."""
+    limit = context.body_limits.batch
+
+    async def bulk_response(request: Request, *, store: bool) -> Response:
+        scope = get_caller_scope(request)
+        services = context.services if store else context.services.draft(scope)
+        jobs = services.jobs.with_scope(scope.for_draft())
+        items = jobs.read_batch_items(await read_json(request, limit))
+        with tune_for_batch():
+            outcomes = await JobUpserter(jobs).put(items, conditions=store)
+            return await bulk_upsert_response(request, items, outcomes, stored=store)
+
+    @app.put(
+        f"{PREFIX}:batch",
+        summary="Create or replace many jobs by name",
+        description=_PUT,
+        responses=response_docs(200, JobPutsOut, "The result for each job", example=EXAMPLE),
+        openapi_extra=request_docs(BatchPutIn, BATCH_PUT),
+    )
+    @requires(Action.DEFINE)
+    async def put_jobs(request: Request) -> Response:
+        return await bulk_response(request, store=True)
+
+    @app.post(
+        COMPARE,
+        summary="Compare definitions with the stored jobs",
+        description=_COMPARE,
+        responses=response_docs(
+            200, JobPutsOut, "The expected result for each job", example=EXAMPLE
+        ),
+        openapi_extra=request_docs(BatchIn, BATCH),
+    )
+    @requires(Action.READ)
+    async def compare_jobs(request: Request) -> Response:
+        return await bulk_response(request, store=False)

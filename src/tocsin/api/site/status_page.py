@@ -1,0 +1,189 @@
+"""The optional public status page (``/status``) and badges (``/badge``) for monitors.
+
+They show only names and health: no errors, addresses or owners.
+"""
+
+from collections.abc import Sequence
+from html import escape
+from typing import Annotated, Literal, TypeAlias
+
+from fastapi import FastAPI, Path, Response
+
+from tocsin.api.auth.route_requirements import public_route
+from tocsin.api.context import ApiContext
+from tocsin.api.http.error_responses import RequestRejected
+from tocsin.api.http.responses import json_response
+from tocsin.domain.instant import SECOND, Millis, format_instant
+from tocsin.domain.monitors.model import Health
+from tocsin.services.common.scope import CallerScope
+from tocsin.services.monitors.service import MonitorService
+from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorSort, MonitorWithState
+
+MAX_AGE: Millis = 10 * SECOND
+"""How long pages and counts are cached."""
+
+MAX_ROWS = 1_000
+"""The maximum monitors on a page, worst first. The title and badges count all monitors."""
+
+ALL = "*"
+"""The name of the badge of all monitors of a namespace."""
+
+Name: TypeAlias = Annotated[str, Path(min_length=1, max_length=120)]
+Form: TypeAlias = Literal["svg", "json", "shields"]
+States: TypeAlias = Literal["2", "3"]
+"""Number of badge states: with 2, late counts as up."""
+
+_HEALTH_STYLES = {
+    Health.DOWN: ("Down", "#b42318", "#f97066"),
+    Health.UNKNOWN: ("Unknown", "#475467", "#98a2b3"),
+    Health.LATE: ("Late", "#93370d", "#fdb022"),
+    Health.NEW: ("No report yet", "#475467", "#98a2b3"),
+    Health.PAUSED: ("Paused", "#475467", "#98a2b3"),
+    Health.UP: ("Up", "#05603a", "#32d583"),
+}
+"""Label, light-theme colour and dark-theme colour per health, worst first."""
+
+_STYLE = """
+:root { color-scheme: light dark }
+body { font: 16px/1.5 system-ui, sans-serif; max-width: 44rem; margin: 3rem auto; padding: 0 1rem }
+h1 { font-size: 1.6rem; margin: 0 0 .25rem }
+p { margin: 0 0 2rem; color: light-dark(#475467, #98a2b3) }
+ul { list-style: none; margin: 0; padding: 0 }
+li { display: flex; gap: 1rem; justify-content: space-between; padding: .6rem 0;
+     border-top: 1px solid light-dark(#e4e7ec, #344054) }
+li span:first-child { overflow-wrap: anywhere }
+li span:last-child { white-space: nowrap; font-weight: 600 }
+"""
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the status page and the badges of the namespaces that are public."""
+    if not context.public_status:
+        return
+    pages: dict[str, tuple[Millis, str]] = {}
+    counts: dict[tuple[str, str | None], tuple[Millis, HealthCount]] = {}
+
+    def public_monitors(namespace: str) -> MonitorService:
+        if namespace not in context.public_status:
+            raise RequestRejected(404, "not_found", "there is no such page, or it is not public")
+        return context.services.monitors.with_scope(CallerScope(namespace=namespace))
+
+    async def cached_count(namespace: str, tag: str | None) -> HealthCount:
+        cached = counts.get((namespace, tag))
+        if cached is None or abs(context.now() - cached[0]) > MAX_AGE:
+            cached = context.now(), await public_monitors(namespace).count(tag)
+            if cached[1].total:  # Made-up tags must not fill the cache.
+                counts[namespace, tag] = cached
+        return cached[1]
+
+    async def status_page(namespace: str) -> Response:
+        cached, now = pages.get(namespace), context.now()
+        if cached is None or abs(now - cached[0]) > MAX_AGE:
+            monitors = public_monitors(namespace)
+            query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_ROWS, now=now)
+            listed = await monitors.page(query)
+            cached = pages[namespace] = now, _render_page(listed.items, await monitors.count(), now)
+        headers = {"Cache-Control": f"public, max-age={MAX_AGE // SECOND}"}
+        return Response(cached[1], 200, headers, "text/html")
+
+    @app.get("/status", include_in_schema=False)
+    @public_route()
+    async def get_default_status() -> Response:
+        return await status_page(context.public_status[0])
+
+    @app.get("/status/{namespace}", include_in_schema=False)
+    @public_route()
+    async def get_status(namespace: Name) -> Response:
+        return await status_page(namespace)
+
+    @app.get("/badge/{namespace}/{name:path}.{form}", include_in_schema=False)
+    @public_route()
+    async def get_badge(namespace: Name, name: Name, form: Form, states: States = "3") -> Response:
+        tag = name.removeprefix("tag:") if name.startswith("tag:") else None
+        if name == ALL or tag is not None:
+            counted = await cached_count(namespace, tag)
+        else:
+            found = await public_monitors(namespace).find(name)
+            named = [found] if found is not None and found.monitor.name == name else []
+            counted = HealthCount(
+                healths={_displayed_health(one, context.now()): 1 for one in named}
+            )
+        if not counted.total and name != ALL:
+            raise RequestRejected(404, "not_found", "no monitor has this name, and none this tag")
+        healths = counted.healths | {Health.DOWN: _count_down_monitors(counted)}
+        if states == "2":
+            healths[Health.LATE] = 0
+        headers = {"Cache-Control": "no-cache"}
+        label = namespace if name == ALL else tag or name
+        if form == "svg":
+            worst = next((health for health in _HEALTH_STYLES if healths.get(health)), Health.UP)
+            return Response(render_badge(label, worst), 200, headers, "image/svg+xml")
+        stats = _badge_json(label, healths, counted.total, shields=form == "shields")
+        return json_response(stats, 200, headers)
+
+
+def _displayed_health(monitor: MonitorWithState, now: Millis) -> Health:
+    """Return the health to show for a monitor; a new or unknown one is down if it is alerting."""
+    health = monitor.state.health_at(now)
+    silent = health in {Health.NEW, Health.UNKNOWN} and monitor.state.alerting
+    return Health.DOWN if silent else health
+
+
+def _count_down_monitors(counted: HealthCount) -> int:
+    return counted.healths.get(Health.DOWN, 0) + counted.silent
+
+
+def _badge_json(
+    label: str, healths: dict[Health, int], total: int, *, shields: bool
+) -> dict[str, object]:
+    down, late = healths[Health.DOWN], healths.get(Health.LATE, 0)
+    status = "down" if down else "late" if late else "up"
+    if shields:
+        colour = {"down": "critical", "late": "important", "up": "success"}[status]
+        return {"schemaVersion": 1, "label": label, "message": status, "color": colour}
+    return {"status": status, "total": total, "grace": late, "down": down}
+
+
+def _format_page_title(counted: HealthCount) -> str:
+    unknown = counted.healths.get(Health.UNKNOWN, 0)
+    for count, state in ((_count_down_monitors(counted), "down"), (unknown, "unknown")):
+        if count:
+            return f"{count:,} of {counted.total:,} {'is' if count == 1 else 'are'} {state}"
+    return "Everything works" if counted.total else "No monitors yet"
+
+
+def _render_page(listed: Sequence[MonitorWithState], counted: HealthCount, now: Millis) -> str:
+    title, rows = _format_page_title(counted), []
+    for one in sorted(listed, key=lambda one: _displayed_health(one, now) is not Health.DOWN):
+        text, light, dark = _HEALTH_STYLES[_displayed_health(one, now)]
+        name = escape(one.monitor.spec.title or one.monitor.name)
+        style = f"color: light-dark({light}, {dark})"
+        rows.append(f'<li><span>{name}</span><span style="{style}">{text}</span></li>')
+    if counted.total > len(listed):
+        rows.append(f"<li>and {counted.total - len(listed):,} more</li>")
+    return (
+        '<!doctype html>\n<html lang="en">\n<meta charset="utf-8">\n'
+        '<meta name="viewport" content="width=device-width, initial-scale=1">\n'
+        '<meta http-equiv="refresh" content="60">\n'
+        f"<title>{title}</title>\n<style>{_STYLE}</style>\n<h1>{title}</h1>\n"
+        f"<p>As of {format_instant(now // 1_000 * 1_000)}</p>\n<ul>\n" + "\n".join(rows) + "\n</ul>"
+    )
+
+
+def render_badge(label: str, health: Health) -> str:
+    """Render an SVG status badge."""
+    state, colour, _ = _HEALTH_STYLES[health]
+    state = state.lower()
+    # Wide enough for any letters of this size; `textLength` fits them in.
+    left, right = (10 + 7 * len(text) for text in (label, state))
+    name = escape(label)
+    return (
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{left + right}" height="20" role="img" '
+        f'aria-label="{name}: {state}"><title>{name}: {state}</title>'
+        f'<rect width="{left + right}" height="20" rx="3" fill="#344054"/>'
+        f'<path d="M{left} 0h{right - 3}a3 3 0 0 1 3 3v14a3 3 0 0 1-3 3h-{right - 3}z" '
+        f'fill="{colour}"/>'
+        '<g fill="#fff" font-family="Verdana,DejaVu Sans,sans-serif" font-size="11">'
+        f'<text x="5" y="14" textLength="{left - 10}">{name}</text>'
+        f'<text x="{left + 5}" y="14" textLength="{right - 10}">{state}</text></g></svg>'
+    )

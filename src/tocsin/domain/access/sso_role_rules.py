@@ -1,0 +1,165 @@
+"""The rules that map the claims of OpenID tokens to roles."""
+
+import glob
+import json
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from fnmatch import fnmatchcase
+from typing import Any, TypeAlias
+
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Role, is_namespace
+
+Claims: TypeAlias = Mapping[str, Any]
+
+_RULE = re.compile(r"(\w+)@([^:]+):(.+)")
+_CONDITION = re.compile(r"([^=\s]+?)(~?)=(.+)")
+_AND = " && "
+_SCOPES = ("scope", "scp")
+_SINGLE_VALUED = ("iss", "sub", "email")
+_GOOGLE = "https://accounts.google.com"
+_GITHUB = "https://token.actions.githubusercontent.com"
+_GITHUB_OWNER = re.compile(r"sub|(repository(_owner)?|enterprise|actor)(_id)?|(job_)?workflow_ref")
+_rank = list(Role).index
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Condition:
+    """A value that a claim must have; in a pattern, ``*`` stands for any text."""
+
+    claim: str
+    value: str
+    is_pattern: bool
+
+    def __str__(self) -> str:
+        return f"{self.claim}{'~=' if self.is_pattern else '='}{self.value}"
+
+    def accepts(self, text: str) -> bool:
+        """Whether a value of the claim meets the condition."""
+        if not self.is_pattern:
+            return text == self.value
+        return fnmatchcase(text, "*".join(map(glob.escape, self.value.split("*"))))
+
+    def matches(self, claims: Claims) -> bool:
+        """Whether the claim, or one of its items, meets the condition."""
+        if self.claim == "email" and not has_verified_email(claims):
+            return False
+        return any(map(self.accepts, claim_values(claims, self.claim)))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RoleRule:
+    """A rule that grants a role in a namespace to users who meet all of its conditions."""
+
+    role: Role
+    namespace: str
+    conditions: tuple[Condition, ...]
+
+    def __str__(self) -> str:
+        return f"{self.role.value}@{self.namespace}:{self.condition}"
+
+    @property
+    def condition(self) -> str:
+        """The conditions as written, which sessions store."""
+        return _AND.join(map(str, self.conditions))
+
+    def applies_to(self, issuer: str, *, main: str) -> bool:
+        """Whether the rule is for this issuer: the one that it names, or else the main one."""
+        named = [one for one in self.conditions if one.claim == "iss"]
+        return all(one.accepts(issuer) for one in named) if named else issuer == main
+
+    def matches(self, claim_sets: Sequence[Claims]) -> bool:
+        """Whether each condition is met by one of a user's sets of claims."""
+        return all(any(map(one.matches, claim_sets)) for one in self.conditions)
+
+
+def has_verified_email(claims: Claims) -> bool:
+    """Whether the provider vouches for the address, since many let users enter any."""
+    # Cognito sends the flag as a string. Entra ID has only its optional claim `xms_edov`.
+    return claims.get("email_verified", claims.get("xms_edov")) in (True, "true")
+
+
+def claim_values(claims: Claims, path: str) -> list[str]:
+    """Return the values of a claim as text. A dot in ``path`` descends, or is part of a name."""
+    values = []
+    for found in _find_claim(claims, path):
+        if path in _SCOPES and isinstance(found, str):
+            values += found.split()
+            continue
+        for item in found if isinstance(found, list) else [found]:
+            if isinstance(item, str | int | float):
+                values.append(item if isinstance(item, str) else json.dumps(item))
+    return values
+
+
+def _find_claim(claims: Claims, path: str) -> Iterator[object]:
+    for name, value in claims.items():
+        if name == path:
+            yield value
+        elif path.startswith(f"{name}.") and isinstance(value, dict):
+            yield from _find_claim(value, path[len(name) + 1 :])
+
+
+def parse_role_rules(text: str) -> tuple[RoleRule, ...]:
+    """Parse rules that are separated by commas or lines; raises ``ValueError``."""
+    rules = filter(None, map(str.strip, re.split(r"(?<!\\),|\n", text)))
+    return tuple(_parse_rule(rule.replace("\\,", ",")) for rule in rules)
+
+
+def _parse_rule(text: str) -> RoleRule:
+    match = _RULE.fullmatch(text)
+    parts = [_CONDITION.fullmatch(part.strip()) for part in match[3].split(_AND)] if match else []
+    if match is None or None in parts:
+        raise ValueError(
+            f"{text!r} is not ROLE@NAMESPACE:CLAIM=VALUE, such as editor@shop:groups=shop-team"
+        )
+    role, namespace = match[1], match[2]
+    if role not in list(Role):
+        raise ValueError(f"the role {role!r} is not one of {', '.join(Role)}")
+    if namespace != ALL_NAMESPACES and not is_namespace(namespace):
+        raise ValueError(f"{namespace!r} is neither a namespace nor *")
+    conditions = (
+        Condition(claim=one[1], value=one[3], is_pattern=bool(one[2])) for one in parts if one
+    )
+    return RoleRule(role=Role(role), namespace=namespace, conditions=tuple(conditions))
+
+
+def why_never_matches(rule: RoleRule, issuers: Sequence[str]) -> str | None:
+    """Return why no token is expected to match a rule, if so. The main issuer comes first."""
+    covered = [one for one in issuers if rule.applies_to(one, main=issuers[0])]
+    if not covered:
+        return f"its iss is none of the configured issuers: {', '.join(issuers)}"
+    for one in rule.conditions:
+        if one.value[0] in "\"'" and one.value[0] == one.value[-1]:
+            return f"the quotes in {one} are compared as well; remove them"
+        if "*" in one.value and not one.is_pattern:
+            return f"= compares * literally; for a pattern write {one.claim}~={one.value}"
+        if re.search(r"&&[^=\s]+=|&& [^=\s]+=", one.value):
+            return "&& needs a space on each side"
+        if one.claim in _SCOPES and " " in one.value:
+            return "a scope has no spaces; join several with &&"
+        if one.claim == "groups" and covered == [_GOOGLE]:
+            return "Google sends no groups; use hd or email"
+        if one.claim in _SINGLE_VALUED and not one.is_pattern:
+            same = (other for other in rule.conditions if other.claim == one.claim)
+            if not all(other.accepts(one.value) for other in same):
+                return f"a token has only one {one.claim}; write a rule for each"
+    return None
+
+
+def admits_strangers(rule: RoleRule, issuer: str) -> bool:
+    """Whether a rule tests only claims that anybody with an account at the issuer can choose."""
+    claims = {one.claim for one in rule.conditions} - {"iss", "aud"}
+    return not any(issuer != _GITHUB or _GITHUB_OWNER.fullmatch(claim) for claim in claims)
+
+
+def roles_for(rules: Iterable[RoleRule], conditions: Collection[str]) -> dict[str, Role]:
+    """Return a user's highest role per namespace, omitting any that their global role covers."""
+    matching = (rule for rule in rules if rule.condition in conditions)
+    roles = {rule.namespace: rule.role for rule in sorted(matching, key=lambda r: _rank(r.role))}
+    floor = _rank(roles[ALL_NAMESPACES]) if ALL_NAMESPACES in roles else -1
+    return {
+        namespace: role
+        for namespace, role in sorted(roles.items())
+        if namespace == ALL_NAMESPACES or _rank(role) > floor
+    }

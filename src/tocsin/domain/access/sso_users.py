@@ -1,0 +1,50 @@
+"""Users of an OpenID provider."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Self
+
+import msgspec
+
+from tocsin.domain.access.audit import Actor
+from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE, Grant, Role
+
+
+class Identity(msgspec.Struct, frozen=True, kw_only=True):
+    """A user as a session stores them: without roles, which are recomputed on each request."""
+
+    issuer: str
+    subject: str
+    name: str
+    conditions: frozenset[str]
+    """The conditions of the role rules that the user met when signing in."""
+
+    def encode(self) -> str:
+        """Return the stored form."""
+        return msgspec.json.encode(self).decode()
+
+    @classmethod
+    def decode(cls, text: str) -> Self:
+        """Read the stored form."""
+        return msgspec.json.decode(text, type=cls)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class User:
+    """A person or program that the OpenID provider has authenticated."""
+
+    subject: str
+    name: str
+    roles: Mapping[str, Role]
+    """The user's role in each namespace; never empty."""
+
+    @property
+    def actor(self) -> Actor:
+        """The identity under which the audit log records this user's actions."""
+        return Actor(type="user", id=self.subject, name=self.name)
+
+    def grant_for(self, namespace: str | None) -> Grant:
+        """Return the grant that covers a namespace, or else the user's first grant."""
+        candidates = (namespace or DEFAULT_NAMESPACE, ALL_NAMESPACES, *self.roles)
+        chosen = next(name for name in candidates if name in self.roles)
+        return Grant(role=self.roles[chosen], namespace=chosen)

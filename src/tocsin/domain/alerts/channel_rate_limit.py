@@ -1,0 +1,129 @@
+"""Per-channel rate limiting of notifications, which merges a backlog into a digest.
+
+All kinds of channel share these limits, so that the guarantee is the same everywhere.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from msgspec.structs import replace
+
+from tocsin.domain.alerts.due_notifications import MessagePriority
+from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
+from tocsin.domain.value import Value
+
+PER_SECOND = 4
+"""The maximum messages per second for any channel, which is the limit of Microsoft Teams."""
+
+PER_MINUTE: Mapping[MessagePriority, int] = {
+    MessagePriority.ALERT: 12,
+    MessagePriority.RESOLVE: 16,
+    MessagePriority.RECOVERY: 10,
+    MessagePriority.REMINDER: 10,
+    MessagePriority.DIGEST_END: 16,
+    MessagePriority.UPDATE: 8,
+    MessagePriority.SUMMARY: 4,
+}
+"""Per priority, the number of messages in the last minute at which a channel stops sending.
+
+With four digests the total is 20, the limit of a Telegram group. Messages that cannot be merged
+have the highest limit, so alerts cannot starve them.
+"""
+
+DIGEST_INTERVAL: Millis = 15 * SECOND
+
+MAX_BACKLOG = 10
+MAX_BACKLOG_TIME: Millis = 12 * SECOND
+"""A backlog with more messages, or one that takes longer to send, is merged into one message."""
+
+MAX_RETRY_AFTER: Millis = HOUR
+
+_DIGESTIBLE = frozenset({MessagePriority.ALERT, MessagePriority.RECOVERY, MessagePriority.REMINDER})
+
+
+class ChannelState(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The sending state of a channel, shared by all nodes."""
+
+    lease: str | None = None
+    """The id of the delivery attempt in progress. A channel has one attempt at a time."""
+    blocked_until: Millis = 0
+    """When sending may resume: the end of the current attempt's lease or of a ``Retry-After``."""
+    recent: tuple[tuple[Millis, bool], ...] = ()
+    """The time of each delivery attempt in the last minute, and whether it sent a digest."""
+    duration: Millis = 0
+    """How long the last delivered alert took."""
+    error: str | None = None
+    """The error of the last attempt."""
+    open_digests: tuple[str, ...] = ()
+    """The ids of summary messages for which a paging service may still have an open alert."""
+    unconfirmed_digest: str | None = None
+    """The id of a summary message whose delivery is unconfirmed. The next summary reuses it."""
+    digest_end_at: Millis = 0
+    """When to retry closing the alert that a summary message opened."""
+
+
+@dataclass(frozen=True, slots=True)
+class MessageBatch:
+    """The choice of a channel's next message: one queued alert, or a summary of several."""
+
+    priority: MessagePriority
+    digest: bool
+
+
+def next_batch(
+    channel: ChannelState, due: Mapping[MessagePriority, int], now: Millis
+) -> MessageBatch | Millis | None:
+    """Choose what a channel sends next, given the number of ``due`` messages per priority.
+
+    Returns the time to try again if the channel is rate limited, or ``None`` if nothing is due.
+    """
+    if not due:
+        return None
+    recent = _attempts_in_last_minute(channel, now)
+    if len(recent) >= PER_SECOND and now - recent[-PER_SECOND][0] <= SECOND:
+        return recent[-PER_SECOND][0] + SECOND + 1
+    singles = [time for time, digest in recent if not digest]
+    digest_at = max((time + DIGEST_INTERVAL + 1 for time, digest in recent if digest), default=now)
+    waits = []
+    for priority, count in sorted(due.items()):
+        limit = PER_MINUTE[priority]
+        free = limit - len(singles)
+        slow = count > 1 and count * channel.duration > MAX_BACKLOG_TIME
+        if priority in _DIGESTIBLE and (slow or count > min(free, MAX_BACKLOG)):
+            if digest_at <= now:
+                return MessageBatch(priority, digest=True)
+            waits.append(digest_at)
+        elif free > 0:
+            return MessageBatch(priority, digest=False)
+        else:
+            waits.append(singles[-limit] + MINUTE + 1)
+    return min(waits)
+
+
+def acquire_channel(
+    channel: ChannelState, batch: MessageBatch, lease: str, *, now: Millis, until: Millis
+) -> ChannelState:
+    """Lease the channel for one delivery attempt, and count the attempt in the rate limits."""
+    recent = (*_attempts_in_last_minute(channel, now), (now, batch.digest))
+    return replace(channel, lease=lease, blocked_until=until, recent=recent)
+
+
+def release_channel(
+    channel: ChannelState, now: Millis, *, error: str | None, retry_after: Millis | None
+) -> ChannelState:
+    """End a channel's lease after a delivery attempt.
+
+    Rate limits count the attempt at ``now``, the latest time the service can have received it.
+    """
+    return replace(
+        channel,
+        lease=None,
+        blocked_until=now + min(retry_after, MAX_RETRY_AFTER) if retry_after else 0,
+        recent=(*channel.recent[:-1], (now, channel.recent[-1][1])),
+        error=error,
+    )
+
+
+def _attempts_in_last_minute(channel: ChannelState, now: Millis) -> list[tuple[Millis, bool]]:
+    # Times far ahead were recorded before the clock was set back.
+    return [attempt for attempt in channel.recent if abs(now - attempt[0]) <= MINUTE]

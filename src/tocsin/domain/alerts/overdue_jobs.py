@@ -1,0 +1,318 @@
+"""What is overdue about a job. The same answer opens an incident and prevents a recovery."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from tocsin.domain.alerts.blocked_runs import blocked_signal
+from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.job_deadlines import (
+    OVERLAP_SKIPS,
+    START_WITHIN,
+    Allowance,
+    LostPeriods,
+    list_losses,
+    next_fire_time,
+    stands_for,
+)
+from tocsin.domain.alerts.job_signals import (
+    EXPLANATIONS,
+    MAX_ERROR,
+    failure_signal,
+    is_miss,
+    late_or_slow_signal,
+    late_start_signal,
+    miss_signal,
+    recovery_signal,
+)
+from tocsin.domain.alerts.rules_and_silences import Rule, RunLimits
+from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.deferred.attempts import DeferredAttempt, Phase, missing_worker_signal
+from tocsin.domain.duration import format_duration
+from tocsin.domain.executions.after_attempt import was_rescheduled
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.stats.counters import lateness
+
+SKIP_WINDOW = 20
+"""The number of a job's latest fire times to which a rule's ``skipped_percent`` refers."""
+
+_NO_NODE = "no node has started the run"
+
+_WORST_FIRST = (Trouble.FAILED, Trouble.STALE, Trouble.MISSED, Trouble.LATE)
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class JobActivity:
+    """The stored facts from which a job's problems follow."""
+
+    job_id: str
+    job: Job | None
+    """``None`` if its definition is unreadable."""
+    rule: Rule
+    allowance: Allowance
+    subject: Subject | None
+    """The job's entry in the incident in which it is down."""
+    dismissed_at: Millis
+    """When its last incident was closed by a user or expired. Earlier problems are known."""
+    failures: int
+    lost: LostPeriods | None
+    replaced: int
+    """The number of runs that newer runs have cancelled. They count as failures."""
+    unclaimed_due: Millis | None
+    """When the first fire time without a usable execution is due."""
+    unfinished: Sequence[Execution]
+    """The oldest unfinished runs that are due, and the oldest that has not started."""
+    recent: Sequence[Execution]
+    """The newest executions, newest first."""
+    scheduled: Sequence[Execution] = ()
+    """The executions of the latest fire times, newest first, if the rule limits skips."""
+    attempts: Mapping[str, DeferredAttempt] = field(default_factory=dict)
+    """The open deferred attempts, by execution id."""
+    pool_waits: Mapping[str, Millis] = field(default_factory=dict)
+    """Since when runs wait for the job's pool, by execution id."""
+    pool_explanation: str = ""
+    """Why they wait."""
+    awaiting_parents: Sequence[Execution] = ()
+    """The oldest runs that wait for their parents. They are not among ``unfinished``."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Verdict:
+    """The result of checking a job."""
+
+    signal: Signal | None
+    """Its worst problem, or the recovery that a problem had delayed."""
+    lost: LostPeriods | None
+    """The lost periods that remain."""
+    check_at: Millis | None
+    """When to check again; ``None`` if nothing can become overdue unnoticed."""
+
+
+def check_job(activity: JobActivity, now: Millis) -> Verdict:
+    """Decide what to report about a job, and when to check it again."""
+    activity = replace(activity, lost=_remaining_losses(activity))
+    problems = _list_problems(activity, now)
+    overdue = [one for one in problems if one.at <= now]
+    success = _unreported_success(activity)
+    signal = None
+    if overdue:
+        worst = next((one for one in overdue if activity.rule.covers(one)), overdue[0])
+        signal = replace(worst, after_success=success is not None)
+    elif success is not None and not _is_reported_run_unfinished(activity):
+        limits = RunLimits.from_rules([activity.rule])
+        signal = late_or_slow_signal(success, limits) or replace(recovery_signal(success), at=now)
+    times = [one.at for one in problems if one.at > now]
+    unclaimed = activity.unclaimed_due
+    if activity.unfinished or (unclaimed is not None and unclaimed <= now):
+        times.append(now + START_WITHIN)  # No run that is added later has an earlier deadline.
+    elif activity.lost is None:
+        times = []
+    return Verdict(signal=signal, lost=activity.lost, check_at=min(times, default=None))
+
+
+def prevents_recovery(activity: JobActivity, now: Millis) -> bool:
+    """Whether a job that has just succeeded is still down for another reason."""
+    return _is_reported_run_unfinished(activity) or any(
+        one.at <= now for one in _list_problems(activity, now)
+    )
+
+
+def _is_reported_run_unfinished(activity: JobActivity) -> bool:
+    subject = activity.subject
+    return subject is not None and any(
+        one.id == subject.execution_id for one in (*activity.unfinished, *activity.awaiting_parents)
+    )
+
+
+def _latest_success(activity: JobActivity) -> Execution | None:
+    successes = (one for one in activity.recent if one.state is State.SUCCEEDED)
+    return max(successes, key=lambda one: one.logical_time, default=None)
+
+
+def _unreported_success(activity: JobActivity) -> Execution | None:
+    """Return the success that would have recovered a job, had nothing else been overdue."""
+    subject, success = activity.subject, _latest_success(activity)
+    if subject is None or success is None or activity.failures or activity.lost is not None:
+        return None
+    return success if (success.finished_at or 0) > subject.last_at else None
+
+
+def _remaining_losses(activity: JobActivity) -> LostPeriods | None:
+    """Return a job's lost periods, unless they were made up for, removed or dismissed."""
+    lost, job = activity.lost, activity.job
+    if lost is None:
+        return None
+    success, losses = _latest_success(activity), list_losses(activity.recent, lost)
+    made_up_for = (
+        success is not None
+        and (success.finished_at or 0) >= lost.due
+        and all(stands_for(success, one) for one in losses)
+    )
+    removed = job is not None and losses and all(was_rescheduled(one, job) for one in losses)
+    dismissed = all(one.at <= activity.dismissed_at for one in _loss_problems(activity, lost))
+    return None if made_up_for or removed or dismissed else lost
+
+
+def _list_problems(activity: JobActivity, now: Millis) -> list[Signal]:
+    """List a job's problems, worst first. Each signal's ``at`` is its deadline."""
+    found = [
+        *(() if activity.lost is None else _loss_problems(activity, activity.lost)),
+        *_deadline_problems(activity, now),
+        *(one for run in activity.unfinished for one in _early_problems(activity, run, now)),
+        *_unclaimed_problems(activity),
+        *_parent_wait_problems(activity),
+        *_skipped_share_problems(activity),
+    ]
+    new = (one for one in found if one.at > activity.dismissed_at)
+    return sorted(new, key=lambda one: _WORST_FIRST.index(one.trouble or Trouble.FAILED))
+
+
+def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]:
+    losses = list_losses(activity.recent, lost)
+    is_latest = losses and (losses[0] is activity.recent[0] or losses[0].reason is Reason.UPSTREAM)
+    if is_latest and is_miss(losses[0]):
+        yield miss_signal(losses[0])
+        return
+    running = any(one.state is State.CLAIMED for one in activity.unfinished)
+    at = activity.allowance.loss_deadline(lost, running=running)
+    reasons = [EXPLANATIONS[one.reason] for one in losses if one.reason in EXPLANATIONS][:1]
+    never_started = bool(activity.replaced) and not any(one.owner for one in losses)
+    if _pool(activity) and (activity.pool_waits or never_started):
+        reasons.append(_describe_pool_wait(activity))
+    count = max(1, activity.failures + activity.replaced)
+    problem = _problem(activity, Trouble.MISSED, at, since=lost.due, error="; ".join(reasons))
+    problem = replace(problem, execution_id=losses[0].id if losses else None)
+    failures = (_last_failed_attempt(one, lost.due) for one in (*losses, *activity.unfinished))
+    if failure := next(filter(None, failures), None):
+        error = "; ".join(filter(None, (failure.error, *reasons)))
+        yield replace(failure, at=at, count=count, error=error[:MAX_ERROR])
+    elif activity.replaced:
+        yield replace(problem, trouble=Trouble.FAILED, count=count, cause=Trouble.FAILED.value)
+    if not activity.replaced:
+        yield problem
+
+
+def _deadline_problems(activity: JobActivity, now: Millis) -> Iterator[Signal]:
+    deadlines = [(run, activity.allowance.run_deadline(run)) for run in activity.unfinished]
+    overdue = max(1, sum(at <= now for _, at in deadlines))
+    for run, at in deadlines:
+        if (failure := _last_failed_attempt(run, run.due)) is None:
+            yield _run_problem(activity, run, Trouble.MISSED, at)
+            continue
+        error = "; ".join(filter(None, (failure.error, _describe_wait(activity, run))))
+        count = activity.failures + activity.replaced + overdue
+        yield replace(failure, at=at, count=count, unfinished=overdue, error=error[:MAX_ERROR])
+
+
+def _early_problems(activity: JobActivity, run: Execution, now: Millis) -> Iterator[Signal]:
+    """Yield what is reported about an unfinished run ahead of its deadline."""
+    attempt, late = activity.attempts.get(run.id), activity.rule.late
+    if attempt is not None and attempt.silent:
+        signal = missing_worker_signal(attempt, now)
+        timeout = attempt.deferral.heartbeat_timeout or 0
+        yield replace(signal, at=min(now, (signal.since or now) + timeout))
+    if (since := activity.pool_waits.get(run.id)) is not None:
+        at = since + activity.allowance.max_wait
+        yield replace(_run_problem(activity, run, Trouble.LATE, at), since=since)
+    if late is None:
+        return
+    delay = lateness(run)
+    if delay is None and attempt is not None and attempt.phase is not Phase.WAITING:
+        delay = attempt.started_at - run.due
+    if delay is not None:
+        if delay > late:
+            yield late_start_signal(run, delay)
+    elif run.owner is None:  # Only its node knows whether a claimed run has started.
+        yield _run_problem(activity, run, Trouble.LATE, run.due + late)
+
+
+def _unclaimed_problems(activity: JobActivity) -> Iterator[Signal]:
+    first, spec = activity.unclaimed_due, activity.allowance.spec
+    limits = {Trouble.MISSED: activity.allowance.wait, Trouble.LATE: activity.rule.late}
+    for trouble, limit in limits.items():
+        if first is None or limit is None:
+            continue
+        due: Millis | None = first
+        if spec is not None and first + limit <= activity.dismissed_at:
+            due = next_fire_time(spec.schedule, activity.dismissed_at - limit)
+        if due is not None:
+            yield _problem(activity, trouble, due + limit, since=due, error=_NO_NODE)
+
+
+def _parent_wait_problems(activity: JobActivity) -> Iterator[Signal]:
+    """Yield a problem for each wait that no node has ended in time."""
+    for run in activity.awaiting_parents:
+        until = run.due if run.parent_wait is None else run.parent_wait.until
+        yield blocked_signal(run, until + START_WITHIN)
+
+
+def _skipped_share_problems(activity: JobActivity) -> Iterator[Signal]:
+    limit, left, count = activity.rule.skipped_percent, SKIP_WINDOW, 0
+    skipped = []
+    for one in activity.scheduled:
+        fire_times = min(left, one.skipped_count or 1)
+        left -= fire_times
+        if fire_times and (one.reason in OVERLAP_SKIPS or one.reason is Reason.REPLACED):
+            count += fire_times
+            skipped.append(one)
+    if limit is not None and 100 * count > limit * SKIP_WINDOW:
+        error = f"{count} of the last {SKIP_WINDOW} runs were skipped or replaced; "
+        error += f"the rule {activity.rule.name} allows {limit}%"
+        at = max(one.finished_at or one.due for one in skipped)
+        problem = _problem(activity, Trouble.MISSED, at, since=skipped[-1].due, error=error)
+        yield replace(problem, execution_id=skipped[0].id, cause="skipped")
+
+
+def _last_failed_attempt(run: Execution, since: Millis) -> Signal | None:
+    attempts = tuple(one for one in run.attempts if one.error_kind is not ErrorKind.CANCELLED)
+    if not attempts or attempts[-1].error_kind is None:
+        return None
+    return failure_signal(replace(run, attempts=attempts), count=1, since=since)
+
+
+def _run_problem(activity: JobActivity, run: Execution, trouble: Trouble, at: Millis) -> Signal:
+    problem = _problem(activity, trouble, at, since=run.due, error=_describe_wait(activity, run))
+    cause = f"pool:{_pool(activity)}" if run.waits_for_pool else problem.cause
+    return replace(problem, execution_id=run.id, cause=cause)
+
+
+def _problem(
+    activity: JobActivity, trouble: Trouble, at: Millis, *, since: Millis, error: str
+) -> Signal:
+    return Signal(
+        kind=SubjectKind.JOB,
+        id=activity.job_id,
+        sign=SignalKind.DOWN,
+        at=at,
+        trouble=trouble,
+        since=since,
+        error=error[:MAX_ERROR] or None,
+        cause=trouble.value,
+    )
+
+
+def _describe_wait(activity: JobActivity, run: Execution) -> str:
+    attempt = activity.attempts.get(run.id)
+    if attempt is not None and attempt.phase is Phase.WAITING:
+        return f"waiting for {attempt.deferral.waits_for}"
+    if run.state is State.CLAIMED:
+        return "the run has not finished"
+    if run.waits_for_pool:
+        return _describe_pool_wait(activity)
+    if run.queued:
+        return "waiting for the previous run to finish"
+    if not run.attempts:
+        return _NO_NODE
+    delay = round((run.available_at or run.due) - run.due, -3)
+    return f"waiting for a retry, {format_duration(max(0, delay))} after the run was due"
+
+
+def _describe_pool_wait(activity: JobActivity) -> str:
+    parts = f"waiting for the pool {_pool(activity)}", activity.pool_explanation
+    return ": ".join(filter(None, parts))
+
+
+def _pool(activity: JobActivity) -> str | None:
+    spec = activity.allowance.spec
+    return None if spec is None else spec.pool

@@ -1,0 +1,220 @@
+"""Apply a report to the state of a monitor."""
+
+from msgspec.structs import replace
+
+from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.signal import SignalKind
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_offsets
+from tocsin.domain.monitors.due_times import (
+    due_after_report,
+    due_after_run,
+    report_deadline,
+    run_time_limit,
+    stale_at,
+)
+from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.monitors.pauses_and_edits import resume
+from tocsin.domain.monitors.report_filters import check_duration, classify_report
+from tocsin.domain.monitors.report_order import (
+    is_duplicate,
+    is_out_of_order,
+    is_superseded,
+    update_client_times,
+)
+from tocsin.domain.monitors.run_matching import (
+    add_run,
+    end_run,
+    find_continued_run,
+    find_run,
+    measure_run_duration,
+    replace_run,
+)
+from tocsin.domain.monitors.state import RESULTS, MonitorState, MonitorUpdate, Report, ReportStatus
+from tocsin.domain.monitors.transitions import (
+    build_signal,
+    mark_down,
+    set_health,
+    update_state_only,
+)
+
+START_RETRY_WINDOW: Millis = 2 * MINUTE
+"""A start repeated within this time counts as a retried request, not as a heartbeat."""
+
+
+def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    """Apply a report to a monitor; return the new state, health changes and alert signals."""
+    effective = classify_report(monitor.spec, report)
+    update = apply_classified_report(monitor, state, effective)
+    return update if effective is report else replace(update, report=update.report or effective)
+
+
+def apply_classified_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    """Apply a report that has already passed the monitor's filters."""
+    paused = state.health is Health.PAUSED
+    if report.status is ReportStatus.LOG:
+        if report.pending and not (
+            paused or is_out_of_order(report, state.seen_at, state.pending_at)
+        ):
+            at = min(report.client_time or report.at, report.happened_at)
+            state = replace(state, pending_at=at, details=report.details or state.details)
+        return MonitorUpdate(state=state)
+    if paused and not monitor.spec.resume_on_report:
+        return MonitorUpdate(state=state, report=replace(report, ignored=True))
+    if is_duplicate(monitor.spec, state, report):
+        return MonitorUpdate(state=state)
+    if paused:
+        resumed = resume(monitor, state, report.at)
+        return resumed.followed_by(apply_classified_report(monitor, resumed.state, report))
+    if report.status in RESULTS:
+        return _apply_result(monitor, state, report)
+    handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat
+    return handle(monitor, _record_last_seen(state, report), report)
+
+
+def _record_last_seen(state: MonitorState, report: Report) -> MonitorState:
+    """Copy a report's time, host and details to the monitor's state."""
+    if report.queued and is_out_of_order(report, state.seen_at, state.pending_at):
+        return replace(
+            state,
+            seen_at=max(state.seen_at or 0, report.happened_at),
+            details=state.details or report.details,
+        )
+    return replace(
+        state,
+        seen_at=max(state.seen_at or 0, report.happened_at),
+        host=report.host,
+        client_times=update_client_times(state, report),
+        details=report.details or state.details,
+        pending_at=None,
+    )
+
+
+def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    at = report.happened_at
+    run = find_continued_run(monitor.spec, state, report)
+    if run is None:
+        return _record_run_start(monitor, state, add_run(state, report), at)
+    seen = replace(run, seen_at=report.at)
+    if not (run.id or report.continues or monitor.spec.stale_after):
+        restarted = replace(seen, restarted_at=at, client_time=report.client_time)
+        return _record_run_start(monitor, state, replace_run(state, run, restarted), at)
+    if not (run.has_heartbeat or run.expired) and at - run.started_at < START_RETRY_WINDOW:
+        return _mark_alive(monitor, state, replace_run(state, run, seen), at)
+    return _apply_heartbeat(monitor, state, report)
+
+
+def _record_run_start(
+    monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
+) -> MonitorUpdate:
+    due_at = _advance_due_time(state, due_after_report(monitor.spec, at))
+    after = replace(after, due_at=due_at, began_at=max(state.began_at or 0, at))
+    return _mark_alive(monitor, state, after, at)
+
+
+def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    spec, at = monitor.spec, report.happened_at
+    run = find_run(state, report.run)
+    after = replace(state, beat_at=at)
+    if run is None:
+        if report.run:  # Its start was lost.
+            return _record_run_start(monitor, state, add_run(after, report), at)
+        return _mark_alive(monitor, state, after, at)
+    overrun = run.expired and run_time_limit(spec, run) <= at
+    seen = replace(run, seen_at=report.at, has_heartbeat=True, expired=overrun)
+    after = replace_run(after, run, seen)
+    stale = any(one.expired and (stale_at(spec, one) or 0) >= state.since for one in after.runs)
+    if run.expired and not stale and state.trouble in {Trouble.STALE, Trouble.SILENT}:
+        return _mark_recovered(monitor, state, after, at)
+    return _mark_alive(monitor, state, after, at)
+
+
+def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> MonitorUpdate:
+    spec, at = monitor.spec, received.happened_at
+    run, after = end_run(spec, state, received)
+    duration = measure_run_duration(run, received)
+    report = check_duration(spec, received, duration)
+    if is_superseded(state, report, was_live=run is not None):
+        update = update_state_only(monitor, state, after)
+    else:
+        began = at - (duration or 0) if run is None else run.last_start
+        if previous := state.ends.get(report.run):  # A retry with the same id.
+            began = max(began, min(previous.at, at))
+        after = replace(
+            _record_last_seen(after, received),
+            began_at=max(state.began_at or 0, began),
+            duration=state.duration if duration is None else duration,
+            due_at=_advance_due_time(state, due_after_run(spec, began, at)),
+        )
+        if report.status is ReportStatus.FAILED:
+            update = _apply_failure(monitor, state, after, report)
+        else:
+            update = _apply_success(monitor, state, after, report, began)
+    return update if report is received else replace(update, report=report)
+
+
+def _apply_success(
+    monitor: Monitor, state: MonitorState, after: MonitorState, report: Report, began: Millis
+) -> MonitorUpdate:
+    spec, at = monitor.spec, report.happened_at
+    off_schedule = state.alerting or state.misses or state.offsets or state.succeeded_at is None
+    after = replace(
+        after,
+        succeeded_at=max(at, state.succeeded_at or 0) if report.delay else at,
+        offsets=detect_timezone_offsets(spec, state, began) if off_schedule else (),
+    )
+    if state.alerting:
+        overdue = after.due_at is not None and report_deadline(spec, after.due_at) < report.at
+        if overdue or began < (state.failed_at or 0):
+            return update_state_only(monitor, state, after)
+        # The alert has covered the runs that died meanwhile. Each would otherwise raise it again.
+        runs = (replace(run, expired=True) if run.seen_at < began else run for run in after.runs)
+        after = replace(after, runs=tuple(runs))
+    return _mark_recovered(monitor, state, after, at)
+
+
+def _apply_failure(
+    monitor: Monitor, state: MonitorState, after: MonitorState, report: Report
+) -> MonitorUpdate:
+    spec, at = monitor.spec, report.happened_at
+    error, output = describe_failure(report)
+    failed_at = max(at, state.failed_at or 0) if report.delay else at
+    after = replace(
+        after, failed_at=failed_at, failures=state.failures + 1, error=error, output=output
+    )
+    last_run = spec.schedule is not None and after.due_at is None
+    if after.failures < spec.failures and not (state.alerting or last_run):
+        return _mark_alive(monitor, state, after, at)
+    since = state.since if state.health is Health.DOWN else at
+    return mark_down(monitor, state, after, Trouble.FAILED, at=at, since=since, detail=error)
+
+
+def _advance_due_time(state: MonitorState, due: Millis | None) -> Millis | None:
+    """Return the later of the current and the new due time; ``None`` if either is missing."""
+    return None if due is None or state.due_at is None else max(due, state.due_at)
+
+
+def _mark_alive(
+    monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
+) -> MonitorUpdate:
+    """Mark a monitor up, unless it has an active alert. Failure and miss counts are kept."""
+    if state.alerting:
+        return update_state_only(monitor, state, after)
+    return set_health(monitor, state, replace(after, wait_until=None), Health.UP, at)
+
+
+def _mark_recovered(
+    monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
+) -> MonitorUpdate:
+    signals = (build_signal(monitor, SignalKind.UP, at),) if state.alerting else ()
+    after = replace(
+        after,
+        alerting=False,
+        wait_until=None,
+        failures=0,
+        misses=0,
+        failed_at=None,
+        error=None,
+        output=None,
+    )
+    return set_health(monitor, state, after, Health.UP, at, signals=signals)

@@ -1,0 +1,242 @@
+"""Lookup of keys and sessions, with a short-lived cache."""
+
+import asyncio
+import hashlib
+import hmac
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+
+import structlog
+
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.keys import ApiKey, Session, secret_hash
+from tocsin.domain.access.permissions import ALL_NAMESPACES, Action
+from tocsin.domain.access.sso_users import User
+from tocsin.domain.errors import StoreError
+from tocsin.domain.instant import MINUTE, Millis
+from tocsin.services.access.random_secrets import new_token
+from tocsin.services.common.scope import CallerScope
+from tocsin.store.port import AccessStore
+
+log = structlog.stdlib.get_logger("tocsin.services")
+
+CACHE_TTL = 2.0
+"""Seconds that a key is cached, and so still works after another node revokes it."""
+
+LAST_USED_INTERVAL: Millis = MINUTE
+"""How far ``last_used_at`` may be behind."""
+
+MAX_CACHED = 10_000
+
+RECENT = 600.0
+"""Seconds after its last use in which a cached key is accepted while the store is down."""
+
+LOOKUP_TIMEOUT = 2.0
+
+NO_KEY = "00000000-0000-0000-0000-000000000000"
+"""The key id in a user's session. Nodes without single sign-on find no key, and reject it."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class NewSession:
+    """A new session with its token, which is sent as a cookie and never stored."""
+
+    key: ApiKey
+    session: Session
+    token: str
+
+
+class SignInService:
+    """Authenticates API keys and browser sessions. A session lasts at most ``lifetime``."""
+
+    def __init__(
+        self,
+        *,
+        store: AccessStore,
+        now: Callable[[], Millis],
+        new_id: Callable[[], str],
+        lifetime: Millis,
+        monotonic: Callable[[], float] = time.monotonic,
+    ) -> None:
+        self._store = store
+        self._now = now
+        self._new_id = new_id
+        self._lifetime = lifetime
+        self._monotonic = monotonic
+        self._keys: dict[str, tuple[float, ApiKey]] = {}
+        self._sessions: dict[str, tuple[float, Session, ApiKey | None]] = {}
+        self._recent: dict[str, tuple[float, ApiKey]] = {}
+        self._generation = 0
+        self._usage_writes: set[asyncio.Task[None]] = set()
+        self._last_used: dict[str, Millis] = {}
+
+    def clear_cache(self) -> None:
+        """Clear the caches after a key changed on this node."""
+        # Lookups in progress may return stale data.
+        self._generation += 1
+        self._keys.clear()
+        self._sessions.clear()
+        self._recent.clear()
+
+    def is_cached(self, secret: str) -> bool:
+        """Whether an API key's secret is in the cache of recently authenticated keys."""
+        return secret_hash(secret) in self._keys
+
+    async def authenticate_key(self, secret: str) -> ApiKey | None:
+        """Return the API key that has this secret, unless it is unknown, expired or revoked."""
+        hashed = secret_hash(secret)
+        cached = self._keys.get(hashed)
+        if cached is None or cached[0] < self._monotonic():
+            generation = self._generation
+            key = await self._store.find_key(hashed)
+            if key is None:
+                self._keys.pop(hashed, None)
+                self._recent.pop(hashed, None)
+                return None
+            if len(self._keys) >= MAX_CACHED:
+                self._keys.clear()
+            if generation == self._generation:
+                self._keys[hashed] = (self._monotonic() + CACHE_TTL, key)
+        else:
+            key = cached[1]
+        now = self._now()
+        if not key.accepts(hashed, now):
+            self._keys.pop(hashed, None)
+            self._recent.pop(hashed, None)
+            return None
+        self._record_use(key, now)
+        return key
+
+    async def authenticate_with_fallback(self, secret: str) -> ApiKey | None:
+        """Authenticate an API key; while the store is down, accept one that was used recently."""
+        hashed, generation = secret_hash(secret), self._generation
+        until, key = self._recent.get(hashed, (0.0, None))
+        if key is None or until < self._monotonic() or not key.accepts(hashed, self._now()):
+            key = await self.authenticate_key(secret)
+        else:
+            with suppress(StoreError, TimeoutError):
+                key = await asyncio.wait_for(self.authenticate_key(secret), LOOKUP_TIMEOUT)
+        if key is not None and generation == self._generation:
+            self._recent[hashed] = (self._monotonic() + RECENT, key)
+        return key
+
+    async def authenticate_ping(self, secret: str) -> CallerScope | None:
+        """Return the namespace and permissions of the API key in a ping URL; ``None`` if invalid.
+
+        URLs end up in logs, so the key must have no permission other than ``ping``.
+        """
+        key = await self.authenticate_key(secret)
+        if key is None or key.grant.allowed_actions != {Action.PING}:
+            return None
+        return _scope_for_key(key, "")
+
+    async def authenticate_session(self, token: str) -> tuple[ApiKey | None, Session] | None:
+        """Look up a session token; return the session and its API key, or ``None`` if invalid.
+
+        A session from single sign-on has no API key.
+        """
+        hashed = secret_hash(token)
+        cached = self._sessions.get(hashed)
+        if cached is None or cached[0] < self._monotonic():
+            generation = self._generation
+            session = await self._store.find_session(hashed)
+            key = None if session is None else await self._store.get_key(session.key_id)
+            if session is None or (key is None and session.identity is None):
+                self._sessions.pop(hashed, None)
+                return None
+            if len(self._sessions) >= MAX_CACHED:
+                self._sessions.clear()
+            if generation == self._generation:
+                self._sessions[hashed] = (self._monotonic() + CACHE_TTL, session, key)
+        else:
+            _, session, key = cached
+        now = self._now()
+        if session.expires_at <= now or (key and not key.accepts(session.key_hash, now)):
+            self._sessions.pop(hashed, None)
+            return None
+        if key is not None:
+            self._record_use(key, now)
+        return key, session
+
+    async def create_key_session(self, secret: str, address: str) -> NewSession | None:
+        """Start a browser session for an API key; return ``None`` if the key is invalid."""
+        key = await self.authenticate_key(secret)
+        if key is None:
+            return None
+        now, token = self._now(), new_token()
+        session = Session(
+            hash=secret_hash(token),
+            key_id=key.id,
+            key_hash=secret_hash(secret),
+            created_at=now,
+            expires_at=now + self._lifetime,
+            address=address,
+        )
+        entry = self._audit_entry("session.create", key, session, address)
+        await self._store.add_session(session, audit=[entry])
+        return NewSession(key=key, session=session, token=token)
+
+    async def create_sso_session(
+        self, user: User, *, identity: str, lifetime: Millis, address: str
+    ) -> str:
+        """Start a session after single sign-on, and return its token."""
+        now, token = self._now(), new_token()
+        session = Session(
+            hash=secret_hash(token),
+            key_id=NO_KEY,
+            key_hash="",
+            created_at=now,
+            expires_at=now + lifetime,
+            address=address,
+            identity=identity,
+        )
+        entry = self._audit_entry("session.create", user, session, address)
+        await self._store.add_session(session, audit=[entry])
+        return token
+
+    async def end_session(self, owner: ApiKey | User, session: Session, address: str) -> None:
+        """End a session. Other nodes may accept it for up to ``CACHE_TTL`` more seconds."""
+        entry = self._audit_entry("session.delete", owner, session, address)
+        await self._store.delete_session(session.hash, audit=[entry])
+        self._sessions.pop(session.hash, None)
+
+    def _audit_entry(
+        self, action: str, owner: ApiKey | User, session: Session, address: str
+    ) -> AuditEntry:
+        subject = AuditSubject(type="session", id=session.audit_id, name=owner.name)
+        scope = _scope_for_key(owner, address)
+        return scope.audit_entry(action, subject, at=self._now(), entry_id=self._new_id())
+
+    def _record_use(self, key: ApiKey, now: Millis) -> None:
+        """Update ``last_used_at`` in the background, at most once a minute."""
+        last = max(key.last_used_at or 0, self._last_used.get(key.id, 0))
+        if now - last < LAST_USED_INTERVAL:
+            return
+        if len(self._last_used) >= MAX_CACHED:
+            self._last_used.clear()
+        self._last_used[key.id] = now
+        task = asyncio.get_running_loop().create_task(self._store_last_used(key.id, now))
+        self._usage_writes.add(task)
+        task.add_done_callback(self._usage_writes.discard)
+
+    async def _store_last_used(self, key_id: str, at: Millis) -> None:
+        try:
+            await self._store.record_key_use({key_id: at})
+        except StoreError as error:
+            log.debug("key.use_not_noted", error=str(error))
+
+    async def flush_usage(self) -> None:
+        """Wait for the background writes that record when API keys were last used."""
+        await asyncio.gather(*self._usage_writes)
+
+
+def csrf_token(token: str) -> str:
+    """Derive the CSRF token from a session token."""
+    return hmac.new(token.encode(), b"tocsin-csrf", hashlib.sha256).hexdigest()[:32]
+
+
+def _scope_for_key(owner: ApiKey | User, address: str) -> CallerScope:
+    grant = owner.grant_for(ALL_NAMESPACES) if isinstance(owner, User) else owner.grant
+    return CallerScope(namespace=grant.namespace, grant=grant, actor=owner.actor, address=address)

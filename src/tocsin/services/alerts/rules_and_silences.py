@@ -1,0 +1,178 @@
+"""Validation of alert rules and silences."""
+
+from collections.abc import Iterable
+from dataclasses import replace
+from typing import Any
+
+from typing_extensions import override
+
+from tocsin.domain.alerts.codec import (
+    rule_from_json,
+    rule_to_json,
+    silence_definition,
+    silence_from_json,
+    silence_to_json,
+)
+from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
+from tocsin.domain.alerts.rules_and_silences import Rule, Silence, SubjectSelector
+from tocsin.domain.errors import FieldProblem, InvalidInput
+from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
+from tocsin.domain.resources.references import Reference, calendar_references
+from tocsin.domain.schedule import Schedule, parse_schedule, schedule_from_json
+from tocsin.services.alerts.schemas import (
+    RuleIn,
+    ScopeIn,
+    SilenceIn,
+)
+from tocsin.services.calendars.lookup import with_calendar
+from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService, StoreT_co
+from tocsin.services.common.durations import read_duration, read_optional_duration
+from tocsin.services.common.instants import read_instant
+from tocsin.services.common.validation import add_problem, validate_input
+from tocsin.store.port.documents import Document, DocumentKind
+
+WEEK: Millis = 7 * DAY
+
+
+class RuleService(DocumentService):
+    """Validates and stores alert rules."""
+
+    kind = DocumentKind.RULE
+
+    @override
+    async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
+        fields = validate_input(RuleIn, data, READ_ONLY)
+        problems: list[FieldProblem] = []
+
+        escalate, channels = fields.get("escalate"), fields.get("channels")
+        severity = fields.get("severity")
+        rule = Rule(
+            name=name,
+            scope=read_selector(fields.get("when")),
+            troubles=tuple(Trouble(word) for word in dict.fromkeys(fields.get("on") or ())),
+            failures=fields.get("failures") or 1,
+            late=read_optional_duration(fields, "late", SECOND, WEEK, problems),
+            longest=read_optional_duration(fields, "longest_run", SECOND, WEEK, problems),
+            skipped_percent=fields.get("skipped_percent"),
+            severity=None if severity is None else Severity(severity),
+            channels=None if channels is None else tuple(dict.fromkeys(channels)),
+            recovered=fields.get("recovered") is not False,
+            remind=read_optional_duration(fields, "remind", 5 * MINUTE, WEEK, problems),
+            escalate_after=None
+            if escalate is None
+            else read_duration(escalate["after"], "escalate.after", 0, WEEK, problems),
+            escalate_to=() if escalate is None else tuple(dict.fromkeys(escalate["channels"])),
+            pause_after=fields.get("pause_after"),
+            position=fields.get("position") or 0,
+        )
+        existing = await self._store.list_documents(self._scope.namespace, DocumentKind.CHANNEL)
+        stored = [one.name for one in existing]
+        for field, names in (("channels", rule.channels), ("escalate.channels", rule.escalate_to)):
+            for unknown in (one for one in names or () if one not in stored):
+                message = (
+                    f"there is no channel {unknown!r}; available: {', '.join(stored) or 'none yet'}"
+                )
+                add_problem(problems, field, message, "unknown_channel")
+        if problems:
+            raise InvalidInput(problems)
+        return DocumentContent(data=rule_to_json(rule), enabled=fields.get("enabled") is not False)
+
+    @override
+    def references(self, document: Document) -> Iterable[Reference]:
+        rule = rule_from_json(document.name, document.data)
+        for field, names in (("channels", rule.channels), ("escalate.channels", rule.escalate_to)):
+            yield from (Reference(field, DocumentKind.CHANNEL, name) for name in names or ())
+
+
+class SilenceService(DocumentService[StoreT_co]):
+    """Validates and stores silences."""
+
+    kind = DocumentKind.SILENCE
+
+    @override
+    async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
+        fields = validate_input(SilenceIn, data, READ_ONLY)
+        problems: list[FieldProblem] = []
+        starts_at, ends_at = (
+            None if (value := fields.get(field)) is None else read_instant(value, field, problems)
+            for field in ("starts_at", "ends_at")
+        )
+        recurring = self._read_recurrence(fields.get("recurring"), before, problems)
+        duration = read_optional_duration(fields, "duration", MINUTE, WEEK, problems)
+        if starts_at is not None and ends_at is not None and ends_at <= starts_at:
+            add_problem(problems, "ends_at", "must be after starts_at")
+        if recurring is not None and duration is None and not problems:
+            message = "is required for a recurring silence"
+            add_problem(problems, "duration", message, "required")
+        if fields.get("recurring") is None and duration is not None:
+            message = "requires recurring; use ends_at for a one-time silence"
+            add_problem(problems, "duration", message)
+        if problems:
+            raise InvalidInput(problems)
+        if recurring is not None:
+            namespace, now = self._scope.namespace, self._now()
+            recurring = await with_calendar(self._store, namespace, recurring, now, "recurring")
+        passes = fields.get("passes")
+        silence = Silence(
+            name=name,
+            scope=read_selector(fields.get("when")),
+            starts_at=starts_at,
+            ends_at=ends_at,
+            recurring=recurring,
+            duration=duration or 0,
+            passes=None if passes is None else Severity(passes),
+            reason=fields.get("reason") or "",
+        )
+        return DocumentContent(
+            data=silence_to_json(
+                replace(silence, is_quick_silence=self._is_quick(silence, before))
+            ),
+            enabled=fields.get("enabled") is not False,
+        )
+
+    @override
+    def definition(self, document: Document) -> dict[str, Any]:
+        fields = silence_definition(silence_from_json(document.name, document.data))
+        return {"enabled": document.enabled, **fields}
+
+    @override
+    def references(self, document: Document) -> Iterable[Reference]:
+        recurring = silence_from_json(document.name, document.data).recurring
+        return calendar_references(recurring, "recurring")
+
+    def _is_quick(self, silence: Silence, before: Document | None) -> bool:
+        # A quick silence that an editor changes becomes an ordinary one.
+        as_quick = silence_to_json(replace(silence, is_quick_silence=True))
+        return before is not None and before.data == as_quick
+
+    def _read_recurrence(
+        self,
+        fields: dict[str, object] | None,
+        before: Document | None,
+        problems: list[FieldProblem],
+    ) -> Schedule | None:
+        if fields is None:
+            return None
+        stored = None if before is None else before.data.get("recurring")
+        previous = schedule_from_json(stored) if isinstance(stored, dict) else None
+        try:
+            schedule = parse_schedule(fields, now=self._now(), previous=previous)
+        except InvalidInput as error:
+            problems.extend(error.with_prefix("recurring").problems)
+            return None
+        if schedule.is_once:
+            message = "does not recur; give starts_at and ends_at instead"
+            add_problem(problems, "recurring.at", message)
+            return None
+        return schedule
+
+
+def read_selector(fields: ScopeIn | None) -> SubjectSelector:
+    """Convert a request's ``when`` field to a job and monitor filter; ``None`` matches all."""
+    if fields is None:
+        return SubjectSelector()
+    return SubjectSelector(
+        kinds=tuple(SubjectKind(word) for word in dict.fromkeys(fields.get("kinds") or ())),
+        names=tuple(dict.fromkeys(fields.get("names") or ())),
+        tags=tuple(dict.fromkeys(fields.get("tags") or ())),
+    )

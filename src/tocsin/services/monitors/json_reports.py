@@ -1,0 +1,210 @@
+"""Validation and ingestion of JSON reports."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from hashlib import blake2b
+from typing import Any
+from uuid import UUID
+
+from msgspec.structs import replace
+
+from tocsin.domain.duration import MAX_DURATION
+from tocsin.domain.errors import Conflict, InvalidInput
+from tocsin.domain.executions.error_line import summary_line
+from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.codec import monitor_spec_to_json
+from tocsin.domain.monitors.diagnosis import MAX_ERROR
+from tocsin.domain.monitors.model import MonitorOrigin, MonitorSpec
+from tocsin.domain.monitors.report_order import MAX_SKEW, is_out_of_order
+from tocsin.domain.monitors.state import Report, ReportStatus
+from tocsin.services.common.durations import read_optional_duration
+from tocsin.services.common.instants import read_instant
+from tocsin.services.common.scope import CallerScope, ScopedService
+from tocsin.services.common.validation import validate_input
+from tocsin.services.monitors.definitions import find_differing_fields
+from tocsin.services.monitors.keywords import KeywordScanner
+from tocsin.services.monitors.report_batching import ReportIngester
+from tocsin.services.monitors.schemas import MAX_BODY, ReportIn
+from tocsin.services.monitors.service import MonitorService
+from tocsin.store.port.monitors import MonitorWithState
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class QueuedMessage:
+    """A message from a queue, which may deliver it late, out of order and more than once."""
+
+    queue: str
+    id: str
+    sent_at: Millis
+    """When the queue accepted it, by the queue's clock."""
+    body: str
+
+    @property
+    def report_id(self) -> str:
+        """The id for this message's report: a UUIDv7 that stays the same if it is redelivered."""
+        digest = blake2b(self.id.encode(), digest_size=9).hexdigest()
+        return str(UUID(f"{self.sent_at:012x}7{digest[:3]}8{digest[3:]}"))
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Sender:
+    """The client that sent a report."""
+
+    source: str
+    """Its address and user agent."""
+    host: str | None = None
+    sent_at: Millis | None = None
+    """The time of the request by its own clock."""
+    queued: QueuedMessage | None = None
+
+    def apply_queue_metadata(self, report: Report) -> Report:
+        """If a report came through a queue, take its id and time from the queue's message."""
+        if self.queued is None:
+            return report
+        sent_at = self.queued.sent_at
+        return replace(
+            report,
+            id=self.queued.report_id,
+            queued=True,
+            # Without a run id, equal client times would make two messages look like one.
+            client_time=report.client_time or (sent_at if report.run else None),
+            delay=max(0, report.at - sent_at)
+            + (self.reporting_delay(report.client_time, sent_at) or 0),
+        )
+
+    def reporting_delay(self, client_time: Millis | None, now: Millis) -> Millis | None:
+        """Return the delay between an event and the sending of its report, if known.
+
+        With ``sent_at``, both times come from the client's clock, so clock skew has no effect.
+        """
+        if client_time is None:
+            return None
+        if self.sent_at is None:
+            return min(now - client_time, now) if now - client_time > MAX_SKEW else None
+        return min(max(0, self.sent_at - client_time), now)
+
+
+class ReportService(ScopedService):
+    """Validates and stores JSON reports from programs that authenticate with an API key."""
+
+    def __init__(
+        self,
+        *,
+        monitors: MonitorService,
+        ingester: ReportIngester,
+        now: Callable[[], Millis],
+        new_id: Callable[[], str],
+    ) -> None:
+        self._monitors = monitors
+        self._ingester = ingester
+        self._now = now
+        self._new_id = new_id
+
+    def with_scope(self, scope: CallerScope) -> "ReportService":
+        """Return a copy of the service that uses a caller's namespace and permissions."""
+        bound = super().with_scope(scope)
+        bound._monitors = self._monitors.with_scope(scope)
+        return bound
+
+    async def record_report(self, ref: str, data: object, *, sender: Sender) -> MonitorWithState:
+        """Store a report (``ReportIn``), which may include the monitor's definition.
+
+        Raises ``InvalidInput`` for invalid data, ``NotFound`` for an unknown monitor, and
+        ``RateLimitExceeded`` for too many reports. Raises ``Conflict``, after storing the report,
+        if the caller may not change the definition.
+        """
+        fields = validate_input(ReportIn, data)
+        report = sender.apply_queue_metadata(self._build_report(fields, sender))
+        definition = fields.get("monitor")
+        if definition is None:
+            found = await self._monitors.get(ref)
+        else:
+            try:
+                found = await self._create_or_sync(ref, dict(definition), report)
+            except Conflict as error:
+                await self._store_report(await self._monitors.get(ref), report, fields)
+                raise Conflict(f"the report was stored, but {error}", code=error.code) from None
+        updated = await self._store_report(found, report, fields)
+        return updated if updated is not None else await self._monitors.get(ref)
+
+    def find_ignored_fields(self, record: MonitorWithState, data: Mapping[Any, Any]) -> list[str]:
+        """Return the fields of a recorded report's definition that a user's edit overrides."""
+        definition = data.get("monitor")
+        if not definition or record.monitor.origin is not MonitorOrigin.PERSON:
+            return []
+        differing = find_differing_fields(record.monitor, definition, self._now())
+        return [f"monitor.{name}" for name in differing]
+
+    async def _store_report(
+        self, found: MonitorWithState, report: Report, fields: ReportIn
+    ) -> MonitorWithState | None:
+        if message := fields.get("message"):
+            report = replace(report, body=_truncate_message(message, found.monitor.spec))
+        is_plain_start = report.status is ReportStatus.STARTED and report.error is None
+        if is_plain_start and (ignored := self.find_ignored_fields(found, fields)):
+            note = f"ignored {', '.join(ignored)}: a user has set the monitor differently"
+            report = replace(report, error=note[:MAX_ERROR])
+        return await self._ingester.ingest(found.monitor.id, report)
+
+    async def _create_or_sync(
+        self, ref: str, definition: dict[str, Any], report: Report
+    ) -> MonitorWithState:
+        """Create or update a monitor from the definition in a report, keeping edits by users."""
+        found = await self._monitors.find(ref)
+        data = {**definition, "name": ref if found is None else found.monitor.name}
+        if found is None:
+            try:
+                return await self._monitors.create(data, origin=MonitorOrigin.REPORT)
+            except InvalidInput as error:
+                # A concurrent report may have created it.
+                if error.is_name_taken and (found := await self._monitors.find(ref)):
+                    return found
+                raise
+        if found.monitor.origin is MonitorOrigin.PERSON or is_out_of_order(
+            report, found.state.seen_at
+        ):
+            return found
+        # Only an explicit null removes the schedule: without one, no missed run is detected.
+        data.setdefault("schedule", monitor_spec_to_json(found.monitor.spec).get("schedule"))
+        return await self._monitors.sync_definition(found.monitor.id, data)
+
+    def _build_report(self, fields: ReportIn, sender: Sender) -> Report:
+        problems: list[Any] = []
+        at = fields.get("at")
+        client_time = None if at is None else read_instant(at, "at", problems)
+        duration = read_optional_duration(fields, "duration", 0, MAX_DURATION, problems)
+        if problems:
+            raise InvalidInput(problems)
+        return Report(
+            id=self._new_id(),
+            status=ReportStatus(fields["status"]),
+            at=self._now(),
+            client_time=client_time,
+            run=sanitize_text(fields.get("run") or ""),
+            exit_status=fields.get("exit_status"),
+            duration=duration,
+            error=error_summary(fields.get("error")),
+            delay=sender.reporting_delay(client_time, self._now()),
+            host=sender.host,
+            source=sender.source,
+        )
+
+
+def _truncate_message(message: str, spec: MonitorSpec) -> bytes:
+    """Return the last ``MAX_BODY`` bytes of a message, preceded by keywords from the rest."""
+    body = sanitize_text(message).encode()
+    if len(body) <= MAX_BODY:
+        return body
+    scanner, tail = KeywordScanner(spec), body[-MAX_BODY:]
+    scanner.feed(body)
+    return scanner.omitted_keywords(tail) + tail
+
+
+def sanitize_text(text: str) -> str:
+    """Replace characters that a database may reject."""
+    return text.encode("utf-8", "replace").decode().replace("\0", "\ufffd")
+
+
+def error_summary(text: str | None) -> str | None:
+    """Reduce an error text to the single line that alerts show."""
+    return " ".join(summary_line(sanitize_text(text or "")).split())[:MAX_ERROR] or None

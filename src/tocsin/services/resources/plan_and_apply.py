@@ -1,0 +1,269 @@
+"""Plans a file by applying it to a draft, and applies it by repeating the plan's changes."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, replace
+from typing import Any
+
+from tocsin.domain.access.permissions import Action
+from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, TocsinError
+from tocsin.domain.instant import Millis
+from tocsin.domain.resources.kinds import KINDS, DocumentKind, plural
+from tocsin.services.common.scope import CallerScope
+from tocsin.services.container import ResourceServices, Services
+from tocsin.services.resources.broken_references import find_breaking_steps
+from tocsin.services.resources.differences import find_differences
+from tocsin.services.resources.export import keep_ended_parents
+from tocsin.services.resources.handlers import Handlers, make_handlers
+from tocsin.services.resources.import_sources import find_replacing_steps
+from tocsin.services.resources.ownership import Ownership
+from tocsin.services.resources.schemas import ApplyIn
+from tocsin.services.resources.steps import Step, StepAction, cooperatively
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Plan:
+    """What applying a file does."""
+
+    steps: Sequence[Step[Any]]
+    obsolete: int
+    """How many of the owner's resources are not in the file, and stay without ``prune``."""
+    changes_owners: bool
+    warnings: Sequence[str]
+
+
+class Planner:
+    """Plans or applies one file for one caller."""
+
+    def __init__(
+        self, services: Services, scope: CallerScope, request: ApplyIn, now: Millis
+    ) -> None:
+        """Raise ``InvalidInput`` or ``Forbidden`` for options that cannot be used."""
+        self._services = services
+        self._scope = scope
+        self._request = request
+        self._now = now
+        self._handlers = make_handlers(services, scope)
+        self._owner = request.get("owner")
+        for option in ("prune", "take_over"):
+            if request.get(option) and self._owner is None:
+                raise InvalidInput.of("owner", f"is required with {option}", "required")
+        if self._owner is not None and not scope.sees_all_jobs:
+            raise Forbidden("a key that is limited to tags cannot use a file set")
+
+    async def plan(self) -> Plan:
+        """Return what ``apply`` would do, and store nothing."""
+        return await self._plan(await Ownership.load(self._services, self._scope, self._owner))
+
+    async def apply(self) -> Plan:
+        """Make the plan's changes. A step that fails all the same gets an error.
+
+        After a failure, creations and updates continue, but nothing is deleted.
+        """
+        ownership = await Ownership.load(self._services, self._scope, self._owner)
+        plan = await self._plan(ownership)
+        changes = [step for step in plan.steps if step.is_change]
+        for kind, handler in self._handlers.items():
+            if any(step.error for step in plan.steps):
+                for step in changes:
+                    if step.takes_ping_id and step.kind == kind:
+                        step.error = _ping_id_error()
+            await handler.save([step for step in changes if step.kind == kind])
+        # A resource that failed may be the renamed version of one to delete.
+        failed = any(step.error for step in plan.steps)
+        for step in (step for step in changes if step.action is StepAction.DELETE):
+            with step.catching():
+                if failed:
+                    raise _prune_error()
+                await self._handlers[step.kind].delete(step.name)
+            failed = step.error is not None  # It may refer to later deletions.
+        await ownership.save(self._services, self._scope, plan.steps)
+        return plan
+
+    async def _plan(self, ownership: Ownership) -> Plan:
+        """Draft the steps until none has to be taken back.
+
+        Some refusals are known only after a step was drafted, and later steps may depend on it.
+        """
+        wanted = await self._read_steps()
+        await keep_ended_parents(wanted, self._handlers, self._now)
+        await ownership.refuse_renamed(self._handlers, wanted)
+        obsolete = await ownership.find_obsolete(self._handlers, wanted)
+        if self._request.get("prune"):
+            wanted, obsolete = [*wanted, *obsolete], []
+        writer = self._scope.for_draft()
+        while True:
+            steps = [replace(step) async for step in cooperatively(wanted)]
+            draft = self._services.draft(self._scope)
+            drafted = make_handlers(draft, writer)
+            for kind, handler in drafted.items():
+                await handler.save([step for step in steps if step.kind == kind])
+            refusals = await self._review(steps, ownership, drafted)
+            _refuse(steps, wanted, refusals)
+            if _needs_new_draft(refusals):
+                continue
+            await _draft_deletions(steps, drafted)
+            # Last, so that a step which the plan refused is refused for the same reason.
+            refusals = _find_blocked_deletions(steps) or await self._find_unconfirmed(steps)
+            if not refusals:
+                break
+            _refuse(steps, wanted, refusals)
+        return Plan(
+            steps=steps,
+            obsolete=len(obsolete),
+            changes_owners=await ownership.save(draft, writer, steps),
+            warnings=await self._find_warnings(steps, draft),
+        )
+
+    async def _read_steps(self) -> list[Step[Any]]:
+        steps: list[Step[Any]] = []
+        for kind in KINDS:
+            items = self._request["resources"].get(plural(kind), [])
+            names = _read_names(f"resources.{plural(kind)}", items)
+            if (handler := self._handlers.get(kind)) is None:
+                denied = Forbidden(f"a key that is limited to tags cannot use {plural(kind)}")
+                steps += [
+                    Step(kind=kind, name=name, definition={}, error=denied)
+                    async for name in cooperatively(names)
+                ]
+                continue
+            stored, read_only = await handler.find(names), handler.read_only
+            async for name, item in cooperatively(zip(names, items, strict=True)):
+                fields = {field: value for field, value in item.items() if field not in read_only}
+                paused = item.get("status") == "paused"
+                steps.append(
+                    Step(
+                        kind=kind,
+                        name=name,
+                        definition=fields,
+                        paused=paused,
+                        before=stored.get(name),
+                    )
+                )
+        return steps
+
+    async def _review(
+        self, steps: Sequence[Step[Any]], ownership: Ownership, drafted: Handlers
+    ) -> Mapping[Step[Any], TocsinError]:
+        """Describe the drafted steps, and return those that must be refused after all."""
+        refusals: dict[Step[Any], TocsinError] = {}
+        take_over = self._request.get("take_over", False)
+        async for step in cooperatively(steps):
+            self._describe(step)
+            if error := ownership.check(step, take_over=take_over):
+                refusals[step] = error
+        if not take_over:
+            refusals = await find_replacing_steps(steps, self._handlers) | refusals
+        if not _needs_new_draft(refusals):
+            refusals |= await find_breaking_steps(steps, self._handlers, drafted)
+        if refusals or any(step.error for step in steps):
+            refusals |= {
+                one: _ping_id_error() for one in steps if one.takes_ping_id and not one.error
+            }
+        return refusals
+
+    def _describe(self, step: Step[Any]) -> None:
+        if step.error:
+            step.action = StepAction.REFUSE
+            return
+        handler = self._handlers[step.kind]
+        if step.after is None:
+            step.action = StepAction.DELETE
+        elif step.before is None:
+            step.action = StepAction.CREATE
+        elif step.after.version != step.before.version:
+            step.differences = find_differences(handler, step.before.stored, step.after.stored)
+            # Otherwise a viewer could test guesses of a credential.
+            if step.differences or self._scope.grant.allows(Action.DEFINE):
+                step.action = StepAction.UPDATE
+        step.warning = step.warning or handler.warning(step)
+
+    async def _find_unconfirmed(self, steps: Sequence[Step[Any]]) -> dict[Step[Any], Conflict]:
+        """Return an error for each change that the plan in ``if_versions`` did not have."""
+        versions = self._request.get("if_versions")
+        if versions is None:
+            return {}
+        message = "somebody changed it, or a related resource, after the plan; plan again"
+        return {
+            step: Conflict(message, code="version_mismatch")
+            async for step in cooperatively(steps)
+            if step.is_change
+            and versions.get(f"{step.kind}/{step.name}")
+            != (step.before.version if step.before else 0)
+        }
+
+    async def _find_warnings(
+        self, steps: Sequence[Step[Any]], draft: ResourceServices
+    ) -> list[str]:
+        if not self._scope.sees_all_jobs:
+            return []
+        warnings = []
+        # Only a change of kind or settings can repair a failing channel.
+        repaired = {
+            step.name
+            for step in steps
+            if step.kind == DocumentKind.CHANNEL
+            and any(one.field.startswith(("kind", "settings")) for one in step.differences)
+        }
+        if reason := await draft.channels.with_scope(self._scope).find_delivery_gap(repaired):
+            warnings.append(f"after this plan, alerts reach nobody: {reason}")
+        hidden = (DocumentKind.CHANNEL, DocumentKind.CREDENTIAL)
+        if not self._scope.grant.allows(Action.DEFINE) and any(
+            step.kind in hidden and step.before for step in steps
+        ):
+            warnings.append("secret values were not compared, because this key may not read them")
+        return warnings
+
+
+def _read_names(path: str, items: Sequence[Mapping[str, Any]]) -> list[str]:
+    names: dict[str, None] = {}
+    for index, item in enumerate(items):
+        name, field = item.get("name"), f"{path}.{index}.name"
+        if not isinstance(name, str) or not name:
+            raise InvalidInput.of(
+                field, "must be a string that identifies the resource", "required"
+            )
+        if name in names:
+            raise InvalidInput.of(field, f"{name[:100]!r} is given twice", "duplicate")
+        names[name] = None
+    return list(names)
+
+
+def _refuse(
+    steps: Sequence[Step[Any]],
+    originals: Sequence[Step[Any]],
+    refusals: Mapping[Step[Any], TocsinError],
+) -> None:
+    """Record the refusals in this draft's steps, and in the originals for the next draft."""
+    for step, original in zip(steps, originals, strict=True):
+        if step in refusals:
+            step.error = original.error = refusals[step]
+
+
+async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> None:
+    """Make the deletions in the draft, and mark every step with an error as refused."""
+    async for step in cooperatively(steps):
+        if step.action is StepAction.DELETE and not step.error:
+            with step.catching():
+                await drafted[step.kind].delete(step.name)
+        if step.error:
+            step.action, step.differences, step.warning = StepAction.REFUSE, (), None
+
+
+def _find_blocked_deletions(steps: Sequence[Step[Any]]) -> Mapping[Step[Any], TocsinError]:
+    """Return an error for every deletion, if any is still planned although a step is refused."""
+    if not {StepAction.DELETE, StepAction.REFUSE} <= {step.action for step in steps}:
+        return {}
+    return {step: step.error or _prune_error() for step in steps if step.definition is None}
+
+
+def _needs_new_draft(refused: Iterable[Step[Any]]) -> bool:
+    return any(step.definition and step.is_change for step in refused)
+
+
+def _prune_error() -> InvalidInput:
+    return InvalidInput.of("prune", "nothing is deleted while a step is refused")
+
+
+def _ping_id_error() -> InvalidInput:
+    message = "belongs to another monitor, which keeps it while a step is refused"
+    return InvalidInput.of("ping_id", message, "name_taken")
