@@ -4,60 +4,9 @@ import pytest
 
 from tests.api.access.callers import guarded
 from tests.api.harness import Api
+from tests.api.monitors.single_monitor import SYNC, ping_url
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import format_instant
-
-SYNC = "/api/v1/monitors/sync"
-
-
-async def ping_url(api, **fields):
-    return (await api.ask("PUT", SYNC, status=201, json=fields)).json()["ping_url"]
-
-
-@pytest.mark.parametrize(
-    ("fields", "end", "body", "health", "error"),
-    [
-        ({"success_codes": [24]}, "/24", "", "up", None),
-        ({"success_codes": [24]}, "/23", "a\nb\n", "down", "exit status 23: b"),
-        (
-            {"success_codes": [24], "failure_keywords": ["ü"]},
-            "/24",
-            "ü",
-            "down",
-            'the output contains "ü"',
-        ),
-        ({"failure_keywords": ["ERROR"]}, "", "0 errors", "up", None),
-        ({"success_keywords": ["done"]}, "", "", "down", "the output contains no success keyword"),
-        ({"success_keywords": ["done"]}, "/start", "", "up", None),
-        ({"success_keywords": ["done"]}, "/fail", "done", "down", "done"),
-        ({"success_keywords": ["done"], "unmatched": "ignore"}, "", "x", "new", None),
-        ({"shortest_run": "1m"}, "", "", "up", None),
-    ],
-)
-async def test_filters_decide_what_a_ping_means(api, fields, end, body, health, error):
-    await api.client.post(await ping_url(api, **fields) + end, content=body)
-    found = await api.get(SYNC)
-    assert (found["health"], found["error"]) == (health, error)
-
-
-async def test_a_run_below_the_minimum_duration_fails(api):
-    url = await ping_url(api, shortest_run="1m")
-    for took, status, health in ((MINUTE - 1, "failed", "down"), (MINUTE, "succeeded", "up")):
-        await api.client.get(f"{url}/start")
-        api.clock.now += took
-        await api.client.get(url)
-        assert (await api.get(SYNC))["health"] == health
-        assert (await api.get(f"{SYNC}/reports"))["items"][0]["status"] == status
-    await api.ask("PATCH", SYNC, status=422, json={"longest_run": "30s"})
-
-
-async def test_post_only_applies_at_once_and_the_history_says_why(api):
-    url = await ping_url(api)
-    await api.client.get(url)
-    await api.ask("PATCH", SYNC, status=200, json={"post_only": True})
-    await api.client.get(f"{url}/fail")
-    last = (await api.get(f"{SYNC}/reports"))["items"][0]
-    assert (last["status"], last["error"]) == ("log", "ignored: sent by GET, and only POST counts")
 
 
 async def test_the_error_of_a_traceback_is_its_last_line(api):
@@ -159,22 +108,6 @@ async def test_a_program_keeps_registering_while_its_key_is_replaced(store):
         assert (await keyed.api.client.delete(f"/api/v1/keys/{old['id']}")).is_success
         assert await register(new) == ("new", False)
         assert await register(other) == ("new", True)
-
-
-@pytest.mark.parametrize(
-    ("fields", "report", "health"),
-    [
-        ({"success_codes": [24]}, {"status": "failed", "exit_status": 24, "error": "24"}, "up"),
-        ({"failure_keywords": ["ERROR"]}, {"message": "ERROR: disk full"}, "down"),
-        ({"success_keywords": ["done"]}, {"message": "done"}, "up"),
-        ({"success_keywords": ["done"]}, {"message": "begun"}, "down"),
-        ({"shortest_run": "1m"}, {"duration": "59s"}, "down"),
-    ],
-)
-async def test_filters_apply_to_reports_too(api, fields, report, health):
-    await ping_url(api, **fields)
-    await api.ask("POST", f"{SYNC}/reports", status=202, json={"status": "succeeded", **report})
-    assert (await api.get(SYNC))["health"] == health
 
 
 async def test_a_job_fires_and_a_monitor_is_due_at_the_times_of_a_calendar(api):
