@@ -46,10 +46,10 @@ def test_a_silent_run_is_reported_when_the_rule_that_hid_it_is_deleted():
 @pytest.mark.parametrize(
     ("function", "fault", "behaviour", "violation"),
     [
-        ("deferred_timeouts._heartbeat_deadline", lambda _: None, "die", "not detected"),
-        ("deferred_timeouts.waits_for_lost_worker", lambda _: False, "die", "second run"),
+        ("deferred.timeouts._heartbeat_deadline", lambda _: None, "die", "not detected"),
+        ("deferred.timeouts.waits_for_lost_worker", lambda _: False, "die", "second run"),
         (
-            "deferred_timeouts._has_passed",
+            "deferred.timeouts._has_passed",
             lambda at, now: at is not None and at <= now + 880_000,
             "slow",
             "healthy run declared dead",
