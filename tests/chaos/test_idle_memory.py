@@ -5,7 +5,6 @@ from pathlib import Path
 
 from tests.support.migrations import upgrade_to
 from tests.support.process import Tocsin
-from tocsin.store.migrations import REVISIONS
 
 UNUSED = {
     # The other commands, and their output.
@@ -42,7 +41,7 @@ def test_an_idle_node_imports_nothing_that_it_does_not_use(tmp_path: Path) -> No
 
 def test_a_node_that_migrates_imports_only_alembic_in_addition(tmp_path: Path) -> None:
     node = Tocsin(tmp_path, env={"PYTHONVERBOSE": "1"})
-    upgrade_to(REVISIONS[-2], node.database)
+    upgrade_to("0029", node.database)
     try:
         imported = imported_modules(node.start())
     finally:

@@ -348,3 +348,9 @@ def test_a_newer_feature_is_rejected_until_the_released_node_stops(release, old_
         assert error["message"].endswith(f"first upgrade or stop old (format {FORMATS[release]})")
         assert old.terminate() == 0
         api(new, "PUT", "/jobs/print", job)
+
+        assert new.terminate() == 0
+        new.start()  # The upgrade is final.
+        line = [*tocsin_command(), "migrate", "--database", f"sqlite:///{old.database}"]
+        refusal = subprocess.run(line, env=old_code, capture_output=True, text=True, check=False)
+        assert "a newer Tocsin has written it" in " ".join(refusal.stderr.split())

@@ -14,6 +14,7 @@ from sqlalchemy import Connection, inspect, text
 from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import SchemaMismatch
 from tocsin.store.migrations import legacy
+from tocsin.store.sql.nodes.formats import has_node_before
 
 REVISIONS = (
     "0001",
@@ -45,10 +46,15 @@ REVISIONS = (
     "0028",
     "0029",
     "0030",
+    "0031",
 )
 """All revision ids, oldest first."""
 
 HEAD = REVISIONS[-1]
+
+_FORMAT_MARKS = {("0030", "0031"): 5}
+"""Steps that change no table, with the format that they mark. As the last step, one waits until
+no node has an older format, because such a node could not restart after it."""
 
 NO_TABLES = "has no tables yet"
 """Part of the error about a database that is new, not outdated."""
@@ -73,7 +79,8 @@ def current_revision(conn: Connection) -> str | None:
 
 def is_due(conn: Connection) -> bool:
     """Return whether the database has an older schema of Tocsin."""
-    return current_revision(conn) in REVISIONS[:-1]
+    revision = current_revision(conn)
+    return revision in REVISIONS[:-1] and (revision, HEAD) not in _FORMAT_MARKS
 
 
 def refuse_if_new(conn: Connection, findings: Sequence[Finding]) -> None:
@@ -83,31 +90,38 @@ def refuse_if_new(conn: Connection, findings: Sequence[Finding]) -> None:
 
 
 def require_current_schema(conn: Connection, name: str) -> None:
-    """Raise ``SchemaMismatch`` unless a database is at the newest revision."""
+    """Raise ``SchemaMismatch`` unless a database has the newest tables."""
     revision = current_revision(conn)
     if revision is None:
         raise SchemaMismatch(f"the database {name} {NO_TABLES}; run: tocsin migrate")
     _reject_newer_schema(revision, name)
-    if revision != HEAD:
+    if is_due(conn):
         raise SchemaMismatch(
             f"the database {name} is at schema {revision}, this program needs {HEAD}; "
             "back it up, then run: tocsin migrate"
         )
 
 
-def upgrade(conn: Connection, name: str, *, one_step: bool = False) -> bool:
+def upgrade(
+    conn: Connection, name: str, *, one_step: bool = False, replicated: bool = False
+) -> bool:
     """Migrate in the caller's transaction, and return whether anything changed.
 
-    With ``one_step``, an existing installation only advances to its next revision.
+    With ``one_step``, an existing installation only advances to its next revision. A ``replicated``
+    one does not wait for older nodes, which accept any revision from their log.
     Raises ``SchemaMismatch`` if the database is newer than this program.
     """
     revision = current_revision(conn)
     if revision is not None:
         _reject_newer_schema(revision, name)
-    if revision not in {None, HEAD} and one_step:
+    if marked := _FORMAT_MARKS.get((revision or "", HEAD)):
+        if not replicated and has_node_before(conn, marked):
+            return False
+        conn.exec_driver_sql(f"UPDATE {VERSION_TABLE} SET version_num = '{HEAD}'")  # noqa: S608  # constants
+    elif revision not in {None, HEAD} and one_step:
         _run_migrations(conn, revision, "+1")
         return True
-    if revision != HEAD:
+    elif revision != HEAD:
         _run_migrations(conn, revision, "head")
     # Older nodes may restart during a rolling upgrade, but not after it, when data may be newer.
     if legacy.is_behind(conn, HEAD) and not legacy.has_readers(conn):

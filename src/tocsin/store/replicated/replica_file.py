@@ -128,7 +128,7 @@ class ReplicaFile:
         with self._connection() as conn:
             raw_connection(conn).execute("BEGIN IMMEDIATE")
             raw_connection(conn).set_trace_callback(ran.append)
-            migrations.upgrade(conn, str(self.path))
+            migrations.upgrade(conn, str(self.path), replicated=True)
             # Older nodes compare this revision with that of each log entry.
             legacy.write_revision(conn, migrations.HEAD)
             _backfill_column_defaults(raw_connection(conn))
