@@ -26,7 +26,7 @@ from tocsin.domain.stats.counters import ExecutionCounters, lateness
 from tocsin.store.port import Store
 
 URL = "/api/v1/reliability"
-BY_USER = {"paused", "deleted", "changed", "requested", "purged", "not_needed"}
+BY_USER = {"paused", "deleted", "retired", "changed", "requested", "purged", "not_needed"}
 
 
 async def figures(api: Api, *names: str) -> tuple[Any, ...]:
