@@ -10,6 +10,7 @@ from tests.aged.meter import Meter
 from tests.aged.rows import first_row, insert
 from tests.api.harness import JOBS
 from tests.support.build import DAY, NOW
+from tests.support.scale import sampled
 from tocsin.domain.executions.model import execution_id
 from tocsin.domain.instant import format_instant
 from tocsin.domain.jobs.model import JobStatus
@@ -55,7 +56,9 @@ def needs_every_job(status, path, params):
     return is_search or route in {"search", "tags", "export"}
 
 
-@pytest.mark.parametrize("status", [JobStatus.COMPLETED, JobStatus.DELETED])
+@pytest.mark.parametrize(
+    "status", sampled([JobStatus.COMPLETED, JobStatus.DELETED], JobStatus.COMPLETED)
+)
 async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatch, status):
     monkeypatch.setattr(timeline, "MAX_JOBS", 20)
     monkeypatch.setattr(timeline, "_CACHE_TTL", 0)

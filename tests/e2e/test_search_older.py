@@ -7,6 +7,7 @@ import pytest
 from playwright.sync_api import Route, expect
 
 from tests.e2e.api_calls import call
+from tests.support.scale import sampled
 
 JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
 
@@ -20,7 +21,7 @@ JOB = {"schedule": {"every": "1d"}, "target": {"log": "x"}}
     ],
     ids=["executions", "audit", "incidents"],
 )
-@pytest.mark.parametrize("restart", ["button", "shortcut"])
+@pytest.mark.parametrize("restart", sampled(["button", "shortcut"], "button"))
 def test_a_search_stops_until_the_user_continues_it(
     visit, node, path, request_url, noun, requests, result, restart
 ):

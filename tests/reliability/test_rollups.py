@@ -12,6 +12,7 @@ from tests.reliability.recount import Recount, date_of
 from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
+from tests.support.scale import sampled
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
 from tocsin.domain.claims.clock_rewind import plan_rewind
@@ -132,7 +133,9 @@ class Story:
             assert (await report(**{kind: name}))["current"] == own
 
 
-@pytest.mark.parametrize("store", ["sqlite", "postgres", "replicated"], indirect=True)
+@pytest.mark.parametrize(
+    "store", sampled(["sqlite", "postgres", "replicated"], "postgres"), indirect=True
+)
 async def test_reports_equal_a_recount_of_the_raw_history(store: Store) -> None:
     story = Story(store, seed=26)
     world, desk = story.world, story.world.desk
