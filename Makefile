@@ -39,8 +39,8 @@ run: $(INSTALLED)  ## Start Tocsin with demonstration jobs, on data/tocsin.db
 	$(BIN)/tocsin serve --demo --database sqlite:///data/tocsin.db $(ARGS)
 
 QUICK := $(addprefix tests/unit/,domain/schedule domain/monitors domain/alerts domain/jobs engine/test_dispatch.py delivery/test_deliver.py) \
-	$(addprefix tests/api/,jobs/test_create.py jobs/test_edits.py jobs/test_fields.py executions/test_executions.py \
-		monitors/test_reports.py alerts/test_channels.py)
+	$(addprefix tests/api/,jobs/test_create.py jobs/test_edits.py jobs/test_fields.py \
+		executions/test_trigger_cancel_retry_list.py monitors/test_reports.py alerts/test_channels.py)
 quick: $(SYNCED)  ## Run the core tests, in under two minutes
 	$(BIN)/pytest --quiet --numprocesses 2 $(QUICK) $(ARGS)
 

@@ -30,7 +30,7 @@ from tocsin.services.common.ids import Uuid7
 from tocsin.services.container import ChannelDependencies, make_services
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.store.port import Claim, StorageLimits, Store
 from tocsin.telemetry.metrics import Metrics

@@ -57,7 +57,7 @@ def test_every_stage_has_a_code_location() -> None:
         ("SqlClaims.claim.<locals>.<lambda> (tocsin/store/sql/claims/store.py:285)", stages.CLAIM),
         ("SqlClaims.record (/a/b/site-packages/tocsin/store/sql/claims/store.py:1)", stages.RECORD),
         ("SqlMaintenance.stats (tocsin/store/sql/maintenance/store.py:1)", stages.STORE),
-        ("Cron.next_after (tocsin/domain/schedule/model.py:3)", stages.PLAN),
+        ("Cron.next_after (tocsin/domain/schedule/jitter_and_bounds.py:3)", stages.PLAN),
         ("Heartbeat.step (tocsin/engine/maintenance/heartbeat.py:3)", stages.UPKEEP),
         ("Runner.run (asyncio/runners.py:118)", stages.REST),
     ],

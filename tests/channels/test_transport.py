@@ -15,7 +15,7 @@ from tocsin.delivery.http import AllowAll, EgressGuard, HttpOutcome, HttpRequest
 from tocsin.delivery.signing import SignerCache
 from tocsin.domain.calls.egress import EgressRules
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 
 

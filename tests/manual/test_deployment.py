@@ -12,7 +12,7 @@ from tests.deploy.deploy_files import ROOT, shell
 from tests.support.kubernetes import kubernetes, spawn
 from tocsin.node.first_key import STRONG_KEY_LENGTH
 from tocsin.node.settings import Settings
-from tocsin.services.secrets.encryption import parse_master_keys
+from tocsin.services.secrets.master_key_encryption import parse_master_keys
 
 __all__ = ["kubernetes", "spawn"]
 

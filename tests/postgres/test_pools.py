@@ -8,7 +8,7 @@ import pytest
 from tests.support.build import NOW, at, job
 from tests.support.drive import add, change, claim, claim_one, join
 from tests.support.pools import put_pool
-from tocsin.store.sql.pools.admission import LOCKED_RETRY, PoolAdmission
+from tocsin.store.sql.pools.concurrency_and_rate import LOCKED_RETRY, PoolAdmission
 
 pytestmark = pytest.mark.needs("postgres")
 

@@ -17,12 +17,12 @@ PYTHONS = {"lowest-direct": "python311", "highest": "python314"}
 
 LIBRARY_TESTS = {
     "aiormq": "queues/test_definitions.py",
-    "aiosmtplib": "channels/test_email.py",
+    "aiosmtplib": "channels/test_email_message_and_smtp.py",
     "apprise": "channels/test_apprise.py",
     "botocore, google-auth": "credentials/test_clouds.py",
-    "cronsim": "unit/domain/schedule/test_cron.py",
+    "cronsim": "unit/domain/schedule/test_cron_syntax_and_day_rule.py",
     "fastapi, starlette, typing-extensions": "api/http/test_openapi.py",
-    "holidays, icalendar": "api/calendars/test_calendars.py",
+    "holidays, icalendar": "api/calendars/test_definitions_and_business_days.py",
     "hvac": "security/test_vault_client.py",
     "mako, pydantic, structlog": "chaos/test_idle_memory.py",
     "opentelemetry": "unit/telemetry/test_tracing_config.py",

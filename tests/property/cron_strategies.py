@@ -3,7 +3,7 @@
 from hypothesis import assume
 from hypothesis import strategies as st
 
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
+from tocsin.domain.schedule.cron_syntax_and_day_rule import NeverFiresError, parse_cron
 
 # Each is odd in its own way: half an hour, midnight, Ramadan, a lost day, hours off the hour,
 # three quarters, the southern summer, two changes within a week.

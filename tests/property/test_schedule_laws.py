@@ -18,8 +18,8 @@ from tocsin.domain.schedule import (
     schedule_from_json,
 )
 from tocsin.domain.schedule.cron_field import CronSyntaxError
-from tocsin.domain.schedule.cron_syntax import parse_cron
-from tocsin.domain.schedule.cron_times import CronTimes
+from tocsin.domain.schedule.cron_next_fire_and_dst import CronTimes
+from tocsin.domain.schedule.cron_syntax_and_day_rule import parse_cron
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
 
 NOW: Millis = 1_790_000_000_000

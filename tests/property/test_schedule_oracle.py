@@ -38,8 +38,8 @@ from tests.property.cron_strategies import (
     weekdays,
 )
 from tests.support.scale import examples
-from tocsin.domain.schedule.cron_syntax import parse_cron
-from tocsin.domain.schedule.cron_times import CronTimes
+from tocsin.domain.schedule.cron_next_fire_and_dst import CronTimes
+from tocsin.domain.schedule.cron_syntax_and_day_rule import parse_cron
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
 
 EPOCH = datetime(1970, 1, 1, tzinfo=UTC)

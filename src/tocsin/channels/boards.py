@@ -20,7 +20,7 @@ from tocsin.domain.ui_links import page_url
 from tocsin.services.alerts.boards import last_error_key, parse_board
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import (
     DeliveryStore,
     DocumentStore,

@@ -8,7 +8,7 @@ from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.jobs.model import Json
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import Document, DocumentKind
 

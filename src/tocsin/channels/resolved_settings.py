@@ -11,7 +11,7 @@ from tocsin.domain.secrets.value_masking import Mask
 from tocsin.services.alerts.channel_secrets import ChannelSecrets
 from tocsin.services.alerts.channels import decrypted_settings
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port.documents import Document
 
 

@@ -12,7 +12,7 @@ from tocsin.delivery.http.url import parse_url
 from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.jobs.model import Json
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 MAX_LENGTH: Final = 2_000
 """Maximum length of a text value."""

@@ -23,7 +23,7 @@ from tocsin.domain.alerts.notification import Notification, NotificationType, Ru
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.schedule.zones import to_local_datetime
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 MAX_NAME: Final = 80
 """Maximum length of a job's or monitor's name within a line."""

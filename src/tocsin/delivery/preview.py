@@ -16,8 +16,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.secrets import redaction
 from tocsin.domain.secrets.credential_names import is_credential_name
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.secrets.redaction import mask_parameters, mask_sensitive
-from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.jobs.trial_calls import RedactedRequest
 

@@ -7,7 +7,7 @@ import structlog
 
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.node import databases
-from tocsin.services.secrets.encryption import Cipher, new_key, parse_master_keys
+from tocsin.services.secrets.master_key_encryption import Cipher, new_key, parse_master_keys
 
 log = structlog.stdlib.get_logger("tocsin.secrets")
 

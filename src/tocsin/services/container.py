@@ -29,7 +29,7 @@ from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.credentials.service import CredentialService
 from tocsin.services.executions.deferred_reports import DeferredService
-from tocsin.services.executions.retries import RetryService
+from tocsin.services.executions.manual_retries import RetryService
 from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.service import HookService
@@ -48,13 +48,13 @@ from tocsin.services.reliability.service import ReliabilityService
 from tocsin.services.resources.draft import DraftStore, DraftVault, ResourceStore
 from tocsin.services.resources.owner_records import OwnerService
 from tocsin.services.runners.enrolment import EnrolmentService
-from tocsin.services.runners.polls import RunnerPolls
+from tocsin.services.runners.polls_and_runner_choice import RunnerPolls
 from tocsin.services.runners.registry import RunnerService
-from tocsin.services.runners.runs import CommandRunService
 from tocsin.services.runners.schedules import ScheduleService
+from tocsin.services.runners.takes_and_results import CommandRunService
 from tocsin.services.search.service import SearchService
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.job_history import JobHistoryService

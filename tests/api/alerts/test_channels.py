@@ -10,7 +10,7 @@ from tests.support.stores import InMemory
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
 from tocsin.services.alerts.channels import decrypted_settings
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port.documents import DocumentKind
 
 CHANNELS = "/api/v1/channels"

@@ -21,8 +21,8 @@ LOWERED = {
         "store.sql.alerts.outbox:MAX_INCIDENTS",
         "store.sql.alerts.outbox:_NEWEST",
     ),
-    "live runs": ((2, 3), "domain.monitors.run_matching:MAX_LIVE_RUNS"),
-    "past runs": ((1, 3), "domain.monitors.run_matching:MAX_PAST_RUNS"),
+    "live runs": ((2, 3), "domain.monitors.start_end_pairing:MAX_LIVE_RUNS"),
+    "past runs": ((1, 3), "domain.monitors.start_end_pairing:MAX_PAST_RUNS"),
     "channels in parallel": ((1, 2), "engine.maintenance.outbox:MAX_CHANNELS"),
     "reports per minute": ((3, 4), "services.monitors.report_batching:MAX_REPORTS_PER_MINUTE"),
     "reports per commit": (

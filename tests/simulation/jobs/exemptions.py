@@ -42,7 +42,7 @@ EXEMPTIONS = {
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
-    "It only supplies dates, as `closed` does: see api/calendars/test_calendars.py.": [
+    "It only supplies dates, as `closed` does: see tests/api/calendars.": [
         "POST /calendars/{name}/refresh",
         *(f"CalendarIn.{field}" for field in ("country", "region", "market", "import_text")),
     ],

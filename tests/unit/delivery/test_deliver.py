@@ -40,7 +40,7 @@ from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
 from tocsin.engine.caller_port import CallResult, NotStarted
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 from tocsin.store.port import Claim
 

@@ -27,7 +27,7 @@ from tocsin.delivery.secret_insertion import Credentials, MissingSecret, resolve
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import (
+from tocsin.services.secrets.master_key_encryption import (
     Cipher,
     DecryptionError,
     new_key,

@@ -15,7 +15,7 @@ from tests.support.stores import InMemory
 from tocsin.delivery.signing import CannotSign, Signer, SignerCache, compute_hmac, init_hmac
 from tocsin.domain.instant import HOUR
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService, decode_signing_key, new_signing_key
 
 ID = "019b76da-a800-8abc-8def-0123456789ab"

@@ -20,7 +20,7 @@ from tocsin.engine.engine import Engine
 from tocsin.engine.options import EngineOptions
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 
 

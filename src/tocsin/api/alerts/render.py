@@ -10,7 +10,7 @@ from tocsin.domain.alerts.incident import Subject, measure_downtime
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.instant import Millis, format_instant, format_optional
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.services.alerts.active_silences import ActiveSilence
 from tocsin.services.alerts.channels import ChannelState
 from tocsin.services.alerts.incident_timeline import IncidentTimeline

@@ -30,7 +30,7 @@ from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import DAY, Millis, format_instant
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.schedule.cron_description import DAY_NAMES
-from tocsin.domain.schedule.cron_syntax import parse_cron
+from tocsin.domain.schedule.cron_syntax_and_day_rule import parse_cron
 from tocsin.domain.stats.counters import lateness
 from tocsin.store.port import JobView
 

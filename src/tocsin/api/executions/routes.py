@@ -34,7 +34,7 @@ from tocsin.api.system.render import job_stats_json
 from tocsin.api.system.schemas import JobStatsOut
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
-from tocsin.services.executions.retries import RetriesIn
+from tocsin.services.executions.manual_retries import RetriesIn
 from tocsin.services.executions.retry_scheduler import BulkRetryResult
 from tocsin.services.executions.service import RequestedExecution
 from tocsin.services.jobs.schemas import TriggerIn

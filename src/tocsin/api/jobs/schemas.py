@@ -8,7 +8,7 @@ from typing_extensions import TypedDict
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
 from tocsin.domain.jobs.model import DeliveryMode, JobStatus, MisfirePolicy, Overlap
-from tocsin.domain.schedule.day_filter import WhenClosed
+from tocsin.domain.schedule.when_closed_and_repeat import WhenClosed
 from tocsin.services.jobs.targets.registry import SCHEMAS
 
 RepeatOut = TypedDict(

@@ -28,9 +28,9 @@ from tocsin.domain.instant import DAY, SECOND
 from tocsin.domain.runners.command_runs import CommandResult
 from tocsin.domain.runners.model import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
 from tocsin.services.common.validation import validate_input
-from tocsin.services.runners.polls import STORE_TIMEOUT
-from tocsin.services.runners.runs import TakenRun, run_id
+from tocsin.services.runners.polls_and_runner_choice import STORE_TIMEOUT
 from tocsin.services.runners.schedules import ScheduleReport
+from tocsin.services.runners.takes_and_results import TakenRun, run_id
 
 log = structlog.stdlib.get_logger("tocsin.api")
 

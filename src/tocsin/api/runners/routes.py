@@ -19,7 +19,7 @@ from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.domain.runners.instances import clone_hosts
 from tocsin.domain.runners.model import Runner
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.services.runners.registry import AllowSchedules, RunnerChangeIn, RunnerIn
 
 PREFIX = "/api/v1/runners"

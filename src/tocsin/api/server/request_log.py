@@ -11,7 +11,7 @@ from starlette.types import ASGIApp, Message, Receive, Scope, Send
 from tocsin.api.http.error_responses import internal_error_response
 from tocsin.api.server.security_headers import security_headers
 from tocsin.domain.deferred.report_token import REPORT_PATH
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 log = structlog.stdlib.get_logger("tocsin.api")
 

@@ -14,7 +14,7 @@ from hashlib import blake2b
 from typing import Final
 
 from tocsin.domain.instant import DAY, HOUR, MINUTE, Millis
-from tocsin.domain.schedule.cron_times import CronTimes, cron_times
+from tocsin.domain.schedule.cron_next_fire_and_dst import CronTimes, cron_times
 from tocsin.domain.schedule.zone_hints import check_zone
 
 MAX_ROWS: Final = 99

@@ -9,7 +9,7 @@ from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 MAX_DETAIL = 500
 """How many characters of a job's description and of its target an incident keeps."""

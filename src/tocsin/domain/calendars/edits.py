@@ -17,9 +17,9 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.pauses_and_edits import apply_moved_due_time
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.day_filter import WHOLE_DAY, DayFilter, PinnedRuns
 from tocsin.domain.schedule.filtered_times import is_nominal_day, local_to_instant
 from tocsin.domain.schedule.open_days import MAX_CLOSED_RUN, OpenDays
+from tocsin.domain.schedule.when_closed_and_repeat import WHOLE_DAY, DayFilter, PinnedRuns
 from tocsin.domain.schedule.zones import zone_offsets
 
 PINNED_DAYS = 62

@@ -10,7 +10,7 @@ from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobSpec, MisfirePolicy, Overlap
-from tocsin.domain.schedule.model import MAX_GRACE, MIN_GRACE
+from tocsin.domain.schedule.jitter_and_bounds import MAX_GRACE, MIN_GRACE
 from tocsin.domain.value import Value
 
 MAX_FIRES_PER_PLAN = 1_000

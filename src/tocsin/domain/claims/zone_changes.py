@@ -5,10 +5,10 @@ from functools import lru_cache
 from tocsin.domain.claims.misfire_and_overlap import Timer, build_timer
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.schedule.clock_changes import clock_changes
-from tocsin.domain.schedule.cron_times import cron_times
+from tocsin.domain.schedule.cron_next_fire_and_dst import cron_times
+from tocsin.domain.schedule.description_hours import clock_changes
 from tocsin.domain.schedule.filtered_times import filtered_times
-from tocsin.domain.schedule.systemd import calendar_times
+from tocsin.domain.schedule.oncalendar import calendar_times
 from tocsin.domain.schedule.zone_rules import ZoneRules
 from tocsin.domain.schedule.zones import ZoneOffsets, active_rules, set_rules, zone_offsets
 

@@ -16,7 +16,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.apply_report import apply_classified_report
 from tocsin.domain.monitors.due_times import earliest_report_time, run_time_limit
 from tocsin.domain.monitors.model import Monitor, MonitorSpec
-from tocsin.domain.monitors.run_matching import find_run
+from tocsin.domain.monitors.start_end_pairing import find_run
 from tocsin.domain.monitors.state import MonitorState, Report, Run
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value

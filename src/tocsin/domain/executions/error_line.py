@@ -2,7 +2,7 @@
 
 import re
 
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 _FRAME = re.compile(r'(?P<indent>[ |]*)File ".*", line \d')
 

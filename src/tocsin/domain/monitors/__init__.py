@@ -6,8 +6,8 @@ schedule's deadline; later starts do not extend it. See docs/monitoring/monitors
 - ``model``, ``state``: the definition, the state, runs and reports
 - ``due_times``: due times and deadlines
 - ``report_filters``: a report's effective status by keywords, exit codes and minimum duration
-- ``run_matching``: matching of reports to runs
-- ``report_order``: duplicate and out-of-order reports
+- ``start_end_pairing``: matching of reports to runs
+- ``repeated_and_late_reports``: duplicate and out-of-order reports
 - ``apply_report``, ``deadlines``, ``pauses_and_edits``: the state after each of these
 - ``transitions``: health changes and the resulting alert signals
 - ``diagnosis``: the error, output and hint that an alert shows

@@ -15,14 +15,14 @@ from tocsin.domain.monitors.due_times import (
 )
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.pauses_and_edits import resume
-from tocsin.domain.monitors.report_filters import check_duration, classify_report
-from tocsin.domain.monitors.report_order import (
+from tocsin.domain.monitors.repeated_and_late_reports import (
     is_duplicate,
     is_out_of_order,
     is_superseded,
     update_client_times,
 )
-from tocsin.domain.monitors.run_matching import (
+from tocsin.domain.monitors.report_filters import check_duration, classify_report
+from tocsin.domain.monitors.start_end_pairing import (
     add_run,
     end_run,
     find_continued_run,

@@ -19,7 +19,7 @@ from tocsin.domain.monitors.due_times import (
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.pauses_and_edits import resume
-from tocsin.domain.monitors.run_matching import replace_run
+from tocsin.domain.monitors.start_end_pairing import replace_run
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Run
 from tocsin.domain.monitors.transitions import (
     build_signal,

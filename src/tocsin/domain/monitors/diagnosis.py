@@ -4,7 +4,7 @@ from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import HOUR, MINUTE, Millis
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 MAX_ERROR = 500
 MAX_OUTPUT = 1_000

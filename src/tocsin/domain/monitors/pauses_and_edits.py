@@ -7,7 +7,7 @@ from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import next_due_time, report_deadline
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
-from tocsin.domain.monitors.run_matching import record_run_ends
+from tocsin.domain.monitors.start_end_pairing import record_run_ends
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition
 from tocsin.domain.monitors.transitions import (
     build_signal,

@@ -14,8 +14,8 @@ from math import gcd
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.rehearsal.schedule_findings import list_clock_changes
 from tocsin.domain.schedule import Schedule
-from tocsin.domain.schedule.cron_syntax import DayRule
-from tocsin.domain.schedule.cron_times import matching_days
+from tocsin.domain.schedule.cron_next_fire_and_dst import matching_days
+from tocsin.domain.schedule.cron_syntax_and_day_rule import DayRule
 from tocsin.domain.schedule.zones import zone_offsets
 
 CALL = 1 << 20

@@ -18,8 +18,8 @@ from tocsin.domain.executions.output import OutputShare
 from tocsin.domain.executions.output_keywords import apply_keywords
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runners.model import Runner
+from tocsin.domain.targets.all_runners_output import LINE_SEPARATOR, split_shared_lines
 from tocsin.domain.targets.command import CommandTarget
-from tocsin.domain.targets.shared_output import LINE_SEPARATOR, split_shared_lines
 from tocsin.domain.value import Value
 
 ALL_RUNNERS = "all runners"

@@ -7,9 +7,9 @@ cronsim's descriptions are not used because they are awkward ("the 22th day of m
 from collections.abc import Iterator, Sequence
 from itertools import pairwise
 
-from tocsin.domain.schedule.clock_changes import ClockChanges
 from tocsin.domain.schedule.cron_field import LAST_WEEKDAY, CronField
-from tocsin.domain.schedule.cron_syntax import CronFields
+from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields
+from tocsin.domain.schedule.description_hours import ClockChanges
 
 MONTH_NAMES = (
     "January",

@@ -5,7 +5,7 @@ from datetime import date, timedelta
 from itertools import pairwise
 
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.schedule.cron_syntax import CronFields, DayRule
+from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields, DayRule
 
 _DAY = 86_400
 _ONE_DAY = timedelta(days=1)

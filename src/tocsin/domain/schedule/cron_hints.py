@@ -5,10 +5,10 @@ import re
 
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.schedule.cron_field import SEE_RECIPES, CronSyntaxError
-from tocsin.domain.schedule.cron_syntax import parse_cron
+from tocsin.domain.schedule.cron_syntax_and_day_rule import parse_cron
 from tocsin.domain.schedule.dialects import CronTranslation, translate_dialects
+from tocsin.domain.schedule.jitter_and_bounds import Schedule
 from tocsin.domain.schedule.kinds import Cron, OnCalendar
-from tocsin.domain.schedule.model import Schedule
 from tocsin.domain.schedule.zones import format_local_time
 
 _LONG_NAME = re.compile(

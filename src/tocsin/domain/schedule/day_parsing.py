@@ -7,9 +7,9 @@ from datetime import date
 from typing import Any, Protocol, TypeVar
 
 from tocsin.domain.schedule.cron_field import quote_for_error
-from tocsin.domain.schedule.day_filter import DAY_FIELDS, DayFilter, Repeat, WhenClosed
 from tocsin.domain.schedule.kinds import ZONED_KIND_NAMES, ScheduleKind
 from tocsin.domain.schedule.open_days import date_to_day
+from tocsin.domain.schedule.when_closed_and_repeat import DAY_FIELDS, DayFilter, Repeat, WhenClosed
 
 MAX_BUSINESS_DAY = 31
 MAX_REPEAT = {"days": 366, "weeks": 52}

@@ -4,12 +4,12 @@ from functools import lru_cache
 from typing import assert_never
 
 from tocsin.domain.instant import DAY, MINUTE, Millis, day_to_date
-from tocsin.domain.schedule.clock_changes import ClockChanges, clock_changes
 from tocsin.domain.schedule.cron_description import MONTH_NAMES, describe_cron, ordinal
-from tocsin.domain.schedule.cron_syntax import parse_cron
-from tocsin.domain.schedule.day_filter import DayFilter, WhenClosed
+from tocsin.domain.schedule.cron_syntax_and_day_rule import parse_cron
+from tocsin.domain.schedule.description_hours import ClockChanges, clock_changes
 from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar, OnDemand, ScheduleKind
-from tocsin.domain.schedule.systemd import parse_calendar_line
+from tocsin.domain.schedule.oncalendar import parse_calendar_line
+from tocsin.domain.schedule.when_closed_and_repeat import DayFilter, WhenClosed
 from tocsin.domain.schedule.zones import to_local_datetime
 
 _UNITS = (

@@ -14,7 +14,7 @@ from zlib import crc32
 
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.schedule.cron_field import CronSyntaxError, parse_field
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
+from tocsin.domain.schedule.cron_syntax_and_day_rule import NeverFiresError, parse_cron
 from tocsin.domain.schedule.zones import zone_offsets
 
 

@@ -11,12 +11,12 @@ from functools import lru_cache
 from itertools import pairwise
 
 from tocsin.domain.instant import DAY, SECOND, Millis, day_to_date
-from tocsin.domain.schedule.cron_syntax import CronFields, DayRule
-from tocsin.domain.schedule.cron_times import CronTimes
-from tocsin.domain.schedule.day_filter import WHOLE_DAY, DayFilter
+from tocsin.domain.schedule.cron_next_fire_and_dst import CronTimes
+from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields, DayRule
 from tocsin.domain.schedule.kinds import FireTimes, OnCalendar, ScheduleKind
+from tocsin.domain.schedule.oncalendar import CalendarTimes, LineTimes, parse_calendar_line
 from tocsin.domain.schedule.open_days import MAX_CLOSED_RUN, date_to_day
-from tocsin.domain.schedule.systemd import CalendarTimes, LineTimes, parse_calendar_line
+from tocsin.domain.schedule.when_closed_and_repeat import WHOLE_DAY, DayFilter
 from tocsin.domain.schedule.zones import zone_offsets
 
 _ALL_MONTHS = frozenset(range(1, 13))

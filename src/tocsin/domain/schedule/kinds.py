@@ -9,9 +9,9 @@ from typing import Any, ClassVar, Protocol, Self, TypeAlias, get_args
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MAX_INSTANT, Millis, format_instant
 from tocsin.domain.schedule.cron_gap import shortest_gap
-from tocsin.domain.schedule.cron_syntax import CronFields, parse_cron
-from tocsin.domain.schedule.cron_times import cron_times
-from tocsin.domain.schedule.systemd import (
+from tocsin.domain.schedule.cron_next_fire_and_dst import cron_times
+from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields, parse_cron
+from tocsin.domain.schedule.oncalendar import (
     calendar_times,
     parse_calendar_line,
     shortest_calendar_gap,

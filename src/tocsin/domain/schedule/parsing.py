@@ -11,9 +11,9 @@ from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis, format_instant, parse_instant
 from tocsin.domain.schedule.cron_field import CronSyntaxError
 from tocsin.domain.schedule.cron_hints import cron_hint
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
-from tocsin.domain.schedule.day_filter import DAY_FIELDS, DayFilter, day_filter_from_json
+from tocsin.domain.schedule.cron_syntax_and_day_rule import NeverFiresError, parse_cron
 from tocsin.domain.schedule.day_parsing import drop_replaced_day_fields, read_day_filter
+from tocsin.domain.schedule.jitter_and_bounds import Schedule
 from tocsin.domain.schedule.kinds import (
     KIND_NAMES,
     At,
@@ -23,9 +23,13 @@ from tocsin.domain.schedule.kinds import (
     OnDemand,
     ScheduleKind,
 )
-from tocsin.domain.schedule.model import Schedule
+from tocsin.domain.schedule.oncalendar import normalize_calendar
 from tocsin.domain.schedule.open_days import ALWAYS_OPEN
-from tocsin.domain.schedule.systemd import normalize_calendar
+from tocsin.domain.schedule.when_closed_and_repeat import (
+    DAY_FIELDS,
+    DayFilter,
+    day_filter_from_json,
+)
 from tocsin.domain.schedule.zone_hints import check_zone
 
 MIN_INTERVAL: Millis = SECOND

@@ -5,7 +5,7 @@ from typing import Any
 from urllib.parse import unquote_plus
 
 from tocsin.domain.secrets.credential_names import is_credential_name
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 MASK = "********"
 

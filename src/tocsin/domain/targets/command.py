@@ -15,12 +15,12 @@ from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.instant import DAY, MINUTE, Millis
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.secrets.redaction import MASK, mask_sensitive
 from tocsin.domain.secrets.references import find_secret_refs
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.targets.all_runners_output import select_shared_lines
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription, fingerprint
-from tocsin.domain.targets.shared_output import select_shared_lines
 
 START_TIMEOUT: Millis = 5 * MINUTE
 HEARTBEAT_TIMEOUT: Millis = MINUTE

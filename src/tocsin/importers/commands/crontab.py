@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.importers.discovery.conditions import adapt_shell_conditions
 from tocsin.importers.discovery.crontab import DOUBLE_BACKSLASH, Crontab, scan_crontab
 from tocsin.importers.discovery.results import Machine, ScheduledCommand

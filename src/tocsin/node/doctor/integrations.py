@@ -14,8 +14,8 @@ from tocsin.domain.credentials.model import Credential
 from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.secrets.references import SecretUnavailable
-from tocsin.domain.secrets.text_masking import mask_credentials
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.sqs_settings import parse_inputs

@@ -12,7 +12,7 @@ from tocsin.node.replication.directory import NodeDirectory
 from tocsin.node.replication.snapshots import KeyFetchingClient
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher, DecryptionError
+from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
 from tocsin.store.port import SecretStore
 from tocsin.store.replicated.status import ReplicaStatus
 

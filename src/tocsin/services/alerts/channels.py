@@ -27,7 +27,7 @@ from tocsin.services.common.documents import (
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher, DecryptionError
+from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
 from tocsin.store.port import DeliveryStore
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.documents import Document, DocumentKind

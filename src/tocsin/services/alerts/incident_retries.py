@@ -7,14 +7,14 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.executions.manual_retry_periods import is_missed_run
 from tocsin.domain.executions.model import Execution, State
-from tocsin.domain.executions.retry_selection import is_missed_run
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.executions.retries import is_runnable
+from tocsin.services.executions.manual_retries import is_runnable
 from tocsin.services.executions.retry_scheduler import (
     DEFAULT_INTERVAL,
     MAX_INTERVAL,

@@ -15,8 +15,8 @@ import orjson
 from tocsin.domain.access.audit import JsonText
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.model import JobSpec, Json
+from tocsin.domain.secrets.credential_patterns import may_contain_credentials
 from tocsin.domain.secrets.redaction import mask_sensitive
-from tocsin.domain.secrets.text_masking import may_contain_credentials
 from tocsin.domain.targets.registry import target_class
 
 MAX_AUDIT_BYTES = 16_384

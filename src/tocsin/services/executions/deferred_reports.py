@@ -13,7 +13,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import DeferredStore
 
 

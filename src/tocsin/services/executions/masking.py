@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
 from tocsin.domain.executions.output import NewOutput, OutputShare
 from tocsin.domain.secrets.value_masking import Mask
-from tocsin.services.secrets.encryption import KEY_BYTES, Cipher, DecryptionError
+from tocsin.services.secrets.master_key_encryption import KEY_BYTES, Cipher, DecryptionError
 
 
 def report_cipher(report_secret: str) -> Cipher:

@@ -8,8 +8,8 @@ from operator import attrgetter
 
 from tocsin.domain.claims.misfire_and_overlap import LiveCounts, queue_on_overlap
 from tocsin.domain.errors import Conflict, NotFound
+from tocsin.domain.executions.manual_retry_periods import Period, is_range_lost
 from tocsin.domain.executions.model import Execution, State
-from tocsin.domain.executions.retry_selection import Period, is_range_lost
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.services.common.idempotency import IdempotencyKey

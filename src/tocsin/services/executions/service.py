@@ -14,6 +14,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
 )
 from tocsin.domain.deferred.attempts import DeferredAttempt
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
+from tocsin.domain.executions.manual_retry_periods import Period, find_periods
 from tocsin.domain.executions.model import (
     Execution,
     Reason,
@@ -21,7 +22,6 @@ from tocsin.domain.executions.model import (
     TriggerKind,
 )
 from tocsin.domain.executions.output import OutputChunk
-from tocsin.domain.executions.retry_selection import Period, find_periods
 from tocsin.domain.formats import PAST_TRIGGER
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.lifecycle import reject_retired

@@ -13,7 +13,7 @@ from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE, Monitor, MonitorSpec, UnmatchedPolicy
 from tocsin.domain.schedule import Schedule, parse_schedule
-from tocsin.domain.schedule.day_filter import DAY_FIELDS
+from tocsin.domain.schedule.when_closed_and_repeat import DAY_FIELDS
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links

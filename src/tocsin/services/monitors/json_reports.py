@@ -15,7 +15,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.diagnosis import MAX_ERROR
 from tocsin.domain.monitors.model import MonitorOrigin, MonitorSpec
-from tocsin.domain.monitors.report_order import MAX_SKEW, is_out_of_order
+from tocsin.domain.monitors.repeated_and_late_reports import MAX_SKEW, is_out_of_order
 from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.instants import read_instant

@@ -6,7 +6,7 @@ from typing import Any
 import orjson
 
 from tocsin.domain.jobs.model import same_json
-from tocsin.domain.secrets import redaction, text_masking
+from tocsin.domain.secrets import credential_patterns, redaction
 from tocsin.services.resources.steps import Difference, Handler
 
 MAX_VALUE = 200
@@ -43,7 +43,7 @@ def _compare(path: str, values: tuple[Any, Any], shown: tuple[Any, Any]) -> Iter
 
 
 def _shorten(value: Any) -> Any:
-    text = orjson.dumps(value).decode().replace(redaction.MASK, text_masking.MASK)
+    text = orjson.dumps(value).decode().replace(redaction.MASK, credential_patterns.MASK)
     if len(text) <= MAX_VALUE:
         return orjson.loads(text)
     return f"{(orjson.loads(text) if isinstance(value, str) else text)[:MAX_VALUE]}…"

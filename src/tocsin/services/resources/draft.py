@@ -21,7 +21,7 @@ from tocsin.domain.resources.references import job_references
 from tocsin.domain.secrets.external_sources import SecretSource
 from tocsin.services.common.documents import ConfigurationStore
 from tocsin.services.secrets.cache import DecryptedSecret, Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import (
     CancellationStore,
     ChildReader,

@@ -11,7 +11,7 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runners.absent_runners import unconfirmed_claims
 from tocsin.domain.runners.instances import admit_instance, instance_id
 from tocsin.domain.runners.model import Runner, RunnerHost, RunnerStatus
-from tocsin.services.runners.runs import MAX_LISTED, run_id
+from tocsin.services.runners.takes_and_results import MAX_LISTED, run_id
 from tocsin.store.port import DeferredStore, RunnerStore
 
 log = structlog.stdlib.get_logger("tocsin.api")

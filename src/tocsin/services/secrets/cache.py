@@ -12,8 +12,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.external_sources import SecretSource
 from tocsin.domain.secrets.references import SIGNING_FIELD, SIGNING_PREFIX, UsesSecrets
 from tocsin.services.common.validation import add_problem
-from tocsin.services.secrets.encryption import Cipher, DecryptionError
 from tocsin.services.secrets.external import ExternalSecrets
+from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
 from tocsin.store.port import SecretStore, StoredSecret
 from tocsin.store.port.maintenance import PendingWork
 

@@ -25,8 +25,8 @@ from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import validate_input
 from tocsin.services.secrets.cache import Vault, encryption_context
-from tocsin.services.secrets.encryption import Cipher
 from tocsin.services.secrets.external_readers import SourceError, SourceOutage
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.schemas import (
     MAX_VALUE,
     RotationIn,

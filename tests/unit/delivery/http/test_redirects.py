@@ -1,4 +1,4 @@
-"""Redirects on real sockets; the rules themselves are in test_parts."""
+"""Redirects on real sockets; test_parsing_and_serialization has the rules."""
 
 import pytest
 

@@ -9,8 +9,8 @@ import pytest
 from tests.support.build import NOW
 from tocsin.domain.access.audit import JsonText
 from tocsin.domain.jobs.codec import spec_text
+from tocsin.domain.secrets.credential_patterns import mask_credentials, may_contain_credentials
 from tocsin.domain.secrets.redaction import MASK, mask_sensitive
-from tocsin.domain.secrets.text_masking import mask_credentials, may_contain_credentials
 from tocsin.importers.references import looks_like_credential
 from tocsin.services.common.masking import (
     MAX_AUDIT_BYTES,

@@ -38,7 +38,7 @@ from tocsin.store.sql.common.statements import ClaimExclusions
 from tocsin.store.sql.executions import listing, unfinished
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.maintenance import retention
-from tocsin.store.sql.pools import backlog
+from tocsin.store.sql.pools import expiry_and_purge
 from tocsin.store.sqlite import migrate
 from tocsin.store.sqlite.batches import BatchStatement
 from tocsin.store.sqlite.engine import connect, transaction
@@ -557,7 +557,7 @@ def test_a_pool_is_served_without_reading_its_backlog(plans: Plans) -> None:
                 if one.job.spec.pool
             ]
             store.cancel_executions(reason=Reason.REQUESTED, now=NOW, execution_id=one.id)
-        assert backlog.find_expired(conn, ("default", "db"), NOW)
+        assert expiry_and_purge.find_expired(conn, ("default", "db"), NOW)
         assert store.purge_pool("default", "db", since=NOW, now=NOW)
 
     plans.prepare(lambda conn: Within(conn, STATEMENTS).put_document(pool, if_version=None))

@@ -33,7 +33,7 @@ from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.monitors.rows import SUBJECT
-from tocsin.store.sql.pools.alerts import PoolWaits
+from tocsin.store.sql.pools.max_wait_alerts import PoolWaits
 
 RECENT = 20
 """How many of a job's newest, and of its oldest unfinished executions are read."""

@@ -61,7 +61,7 @@ from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 from tocsin.store.sql.monitors.listing import IS_ALERTING
 from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_from_row
 from tocsin.store.sql.monitors.tables import NOT_UP, monitors, outages, watches
-from tocsin.store.sql.pools.alerts import PoolWaits
+from tocsin.store.sql.pools.max_wait_alerts import PoolWaits
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

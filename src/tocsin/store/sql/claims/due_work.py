@@ -40,7 +40,7 @@ from tocsin.store.sql.executions.unfinished import (
     write_cancellations,
     write_execution_states,
 )
-from tocsin.store.sql.pools.admission import PoolAdmission
+from tocsin.store.sql.pools.concurrency_and_rate import PoolAdmission
 from tocsin.store.sql.pools.entries import QueuePlace, add_to_pool_queues, vacate_place
 from tocsin.store.sql.stats import counters
 

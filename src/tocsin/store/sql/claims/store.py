@@ -38,7 +38,7 @@ from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.executions.unfinished import write_attempts
 from tocsin.store.sql.jobs.tables import jobs
-from tocsin.store.sql.pools.pauses import hold_pools
+from tocsin.store.sql.pools.pause_and_retry_after import hold_pools
 
 # Enum members bound to module names for speed: see domain/value.py.
 _STORED = WriteOutcome.STORED

@@ -65,7 +65,7 @@ from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions, output
 from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.tables import outages
-from tocsin.store.sql.pools.pauses import hold_pools
+from tocsin.store.sql.pools.pause_and_retry_after import hold_pools
 from tocsin.store.sql.runners.run_requests import answer_requests
 from tocsin.store.sql.runners.store import load_namespace_runners
 

@@ -70,7 +70,6 @@ from tocsin.store.sql.executions.job_changes import (
     revise_waiting_executions,
 )
 from tocsin.store.sql.executions.unfinished import READ_JOB, last_planned_fire
-from tocsin.store.sql.jobs.batches import create_job_batches
 from tocsin.store.sql.jobs.bookkeeping import (
     SIZE,
     capacity_error,
@@ -79,6 +78,7 @@ from tocsin.store.sql.jobs.bookkeeping import (
     reject_taken_names,
     update_required_capability,
 )
+from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views

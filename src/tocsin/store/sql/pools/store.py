@@ -16,7 +16,6 @@ from tocsin.store.sql.common.base import StoreBase, read_transaction, write_tran
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.finished_runs import record_outcomes
-from tocsin.store.sql.pools.backlog import purge_waiters
 from tocsin.store.sql.pools.entries import (
     HOLDS_SLOT,
     OF_POOL,
@@ -26,7 +25,8 @@ from tocsin.store.sql.pools.entries import (
     list_entries,
     load_wait_reason,
 )
-from tocsin.store.sql.pools.pauses import set_paused
+from tocsin.store.sql.pools.expiry_and_purge import purge_waiters
+from tocsin.store.sql.pools.pause_and_retry_after import set_paused
 from tocsin.store.sql.pools.tables import pool_entries, pool_states
 
 

@@ -7,8 +7,7 @@ from typing import Any
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import MINUTE, SECOND, Millis, format_instant
-from tocsin.domain.schedule.cron_syntax import CronFields
-from tocsin.domain.schedule.day_filter import DayFilter
+from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields
 from tocsin.domain.schedule.describe import describe
 from tocsin.domain.schedule.filtered_times import (
     filtered_fields,
@@ -25,6 +24,7 @@ from tocsin.domain.schedule.kinds import (
     ScheduleKind,
 )
 from tocsin.domain.schedule.open_days import ALWAYS_OPEN
+from tocsin.domain.schedule.when_closed_and_repeat import DayFilter
 from tocsin.domain.schedule.zones import format_local_time, zone_offsets
 from tocsin.domain.value import Value
 

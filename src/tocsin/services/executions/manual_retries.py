@@ -8,8 +8,8 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
+from tocsin.domain.executions.manual_retry_periods import is_range_lost
 from tocsin.domain.executions.model import ErrorKind, Execution, State
-from tocsin.domain.executions.retry_selection import is_range_lost
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.services.common.durations import read_optional_duration

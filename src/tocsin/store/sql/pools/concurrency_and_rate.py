@@ -26,7 +26,6 @@ from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import job_capabilities, jobs
 from tocsin.store.sql.nodes.tables import nodes
-from tocsin.store.sql.pools.backlog import expire_waiters, find_expired
 from tocsin.store.sql.pools.entries import (
     ADMITTED,
     AMONG_POOLS,
@@ -43,6 +42,7 @@ from tocsin.store.sql.pools.entries import (
     entry,
     load_pools_in_use,
 )
+from tocsin.store.sql.pools.expiry_and_purge import expire_waiters, find_expired
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries
 from tocsin.store.sql.resources.tables import documents
 

@@ -3,7 +3,7 @@
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.monitors.due_times import earliest_report_time
 from tocsin.domain.monitors.model import MonitorSpec
-from tocsin.domain.monitors.run_matching import find_run, is_delayed
+from tocsin.domain.monitors.start_end_pairing import find_run, is_delayed
 from tocsin.domain.monitors.state import RESULTS, MonitorState, Report, ReportStatus, RunEnd
 
 RESEND_WINDOW: Millis = 30 * SECOND

@@ -7,8 +7,8 @@ import pytest
 from tests.support.calls import count_calls
 from tocsin.domain.instant import MAX_INSTANT, format_instant, parse_instant
 from tocsin.domain.schedule.cron_field import CronSyntaxError
-from tocsin.domain.schedule.cron_syntax import NeverFiresError, parse_cron
-from tocsin.domain.schedule.cron_times import CronTimes, cron_times
+from tocsin.domain.schedule.cron_next_fire_and_dst import CronTimes, cron_times
+from tocsin.domain.schedule.cron_syntax_and_day_rule import NeverFiresError, parse_cron
 from tocsin.domain.schedule.zones import format_local_time, zone_offsets
 
 

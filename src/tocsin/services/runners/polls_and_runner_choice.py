@@ -23,7 +23,7 @@ from tocsin.domain.targets.base import lane_for_key
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.runners.presence import RunnerPresence, UnconfirmedRuns
-from tocsin.services.runners.runs import MAX_LISTED, run_id
+from tocsin.services.runners.takes_and_results import MAX_LISTED, run_id
 from tocsin.store.port import DeferredStore, RunnerStore
 from tocsin.store.port.deferred import UpcomingAttempt
 

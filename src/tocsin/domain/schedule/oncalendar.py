@@ -17,11 +17,11 @@ from typing import Protocol
 from oncalendar import MAX_YEAR, BaseIterator, OnCalendarError
 
 from tocsin.domain.instant import DAY, MAX_INSTANT, SECOND, Millis
-from tocsin.domain.schedule.clock_changes import clock_changes
 from tocsin.domain.schedule.cron_description import describe_cron
 from tocsin.domain.schedule.cron_field import SEE_RECIPES, CronField, parse_field, quote_for_error
-from tocsin.domain.schedule.cron_syntax import MAX_EXPRESSION, CronFields, DayRule
-from tocsin.domain.schedule.cron_times import CronTimes
+from tocsin.domain.schedule.cron_next_fire_and_dst import CronTimes
+from tocsin.domain.schedule.cron_syntax_and_day_rule import MAX_EXPRESSION, CronFields, DayRule
+from tocsin.domain.schedule.description_hours import clock_changes
 from tocsin.domain.schedule.zones import zone_names, zone_offsets
 
 MAX_LINES = 50

@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from tests.conformance.pools import add_due, one_offs, queue, started
+from tests.conformance.pools.waiters import add_due, one_offs, queue, started
 from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.build import (

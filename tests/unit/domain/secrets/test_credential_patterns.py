@@ -6,7 +6,7 @@ import sys
 import pytest
 
 from tocsin.domain.executions.error_line import summary_line
-from tocsin.domain.secrets.text_masking import mask_credentials
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 
 @pytest.mark.parametrize(

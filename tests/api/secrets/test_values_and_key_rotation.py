@@ -12,7 +12,7 @@ from tests.support.build import DAY, HOUR, SECOND
 from tests.support.stores import InMemory
 from tocsin.domain.secrets import references
 from tocsin.services.secrets.cache import Vault
-from tocsin.services.secrets.encryption import Cipher
+from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService
 from tocsin.store.port import Store
 

@@ -18,7 +18,7 @@ from datetime import date
 from functools import lru_cache
 
 from tocsin.domain.instant import EPOCH_ORDINAL, MAX_INSTANT, Millis
-from tocsin.domain.schedule.cron_syntax import CronFields, DayRule, parse_cron
+from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields, DayRule, parse_cron
 from tocsin.domain.schedule.zones import ZoneOffsets, zone_offsets
 
 _DAY = 86_400

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.conformance.pools import add_due, one_offs, queue, started
+from tests.conformance.pools.waiters import add_due, one_offs, queue, started
 from tests.support import drive
 from tests.support.build import (
     HOUR,
@@ -24,7 +24,7 @@ from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import Overlap
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.pools import PoolUsage
-from tocsin.store.sql.pools import admission, backlog
+from tocsin.store.sql.pools import concurrency_and_rate, expiry_and_purge
 
 
 @pytest.fixture(autouse=True)
@@ -143,8 +143,8 @@ async def test_a_waiter_expires_after_its_own_wait_even_in_a_paused_pool(store):
 
 
 async def test_no_expired_waiter_starts_while_others_are_cancelled(store, monkeypatch):
-    monkeypatch.setattr(admission, "CHUNK", 2)
-    monkeypatch.setattr(backlog, "_EXPIRED", backlog._EXPIRED.limit(2))
+    monkeypatch.setattr(concurrency_and_rate, "CHUNK", 2)
+    monkeypatch.setattr(expiry_and_purge, "_EXPIRED", expiry_and_purge._EXPIRED.limit(2))
     await put_pool(store, concurrency=0)
     await add_due(store, *one_offs("abcde"))
     await claim(store)

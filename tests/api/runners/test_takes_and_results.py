@@ -116,7 +116,8 @@ async def test_a_node_whose_store_is_silent_sends_its_runners_elsewhere(quick, m
         return await read(*arguments, **options)
 
     with monkeypatch.context() as patch:
-        module = "api.runners.protocol" if method == "find_runners" else "services.runners.polls"
+        polls = "services.runners.polls_and_runner_choice"
+        module = "api.runners.protocol" if method == "find_runners" else polls
         patch.setattr(f"tocsin.{module}.STORE_TIMEOUT", 0.01)
         patch.setattr(quick.api.store, method, cut_off)
         await runner.post("poll", 503, json={**runner.host, "capacity": 1, "wait": 50})
