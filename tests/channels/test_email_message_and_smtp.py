@@ -1,4 +1,4 @@
-"""Mails, to a real SMTP server with a certificate of its own."""
+"""The content and delivery of emails, against a real SMTP server."""
 
 from collections.abc import AsyncIterator
 from dataclasses import replace
@@ -44,7 +44,7 @@ async def notify(
     return await kind.make(given, transport).notify(notified)
 
 
-async def test_a_mail_says_what_is_needed_to_act(
+async def test_an_email_has_the_details_of_its_incident(
     box: MailBox, transport: Transport, authority: Authority
 ) -> None:
     notified = notice(NotificationType.OPENED, subject(count=2), timezone="Europe/Berlin")
@@ -100,7 +100,7 @@ async def test_a_repeated_mail_has_the_same_id(
     assert one["Bcc"] is None
 
 
-async def test_a_change_alone_is_not_worth_a_mail(
+async def test_an_update_alone_sends_no_email(
     box: MailBox, transport: Transport, authority: Authority
 ) -> None:
     notified = notice(NotificationType.CHANGED, notified=True, reference="<first@a.example>")
@@ -109,7 +109,7 @@ async def test_a_change_alone_is_not_worth_a_mail(
 
 
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE)
-async def test_what_users_typed_stays_text(
+async def test_user_input_is_escaped(
     box: MailBox, transport: Transport, authority: Authority, text: str
 ) -> None:
     named = subject(text, title=text, error=text, owner=text, changed=text, id="job-1")
@@ -130,7 +130,7 @@ async def test_what_users_typed_stays_text(
         assert not mail.defects
 
 
-async def test_tls_from_the_first_byte_and_a_password(
+async def test_implicit_tls_works_with_a_password(
     transport: Transport, authority: Authority
 ) -> None:
     async with receiving(tls=authority.server) as box:
@@ -139,15 +139,13 @@ async def test_tls_from_the_first_byte_and_a_password(
         assert (len(box.mails), box.users, box.encrypted) == (1, [USER], [True])
 
 
-async def test_a_server_within_the_own_network_may_do_without_tls(
-    transport: Transport, authority: Authority
-) -> None:
+async def test_an_internal_server_needs_no_tls(transport: Transport, authority: Authority) -> None:
     async with receiving() as box:
         await notify(transport, authority, notice(), settings(box, security="none"))
         assert box.encrypted == [False]
 
 
-async def test_an_address_with_more_than_ascii_needs_a_server_that_takes_it(
+async def test_a_non_ascii_address_requires_server_support(
     box: MailBox, transport: Transport, authority: Authority
 ) -> None:
     given = settings(box, to="jörg@a.example")
@@ -183,7 +181,7 @@ async def test_the_certificate_must_be_the_hosts(
         ({"DATA": "421 closing"}, "returned 421 closing", False),
     ],
 )
-async def test_refusals_say_why_and_whether_to_try_again(
+async def test_a_rejection_has_a_reason_and_a_retry_decision(
     box: MailBox,
     transport: Transport,
     authority: Authority,
@@ -207,7 +205,7 @@ async def test_a_wrong_password_is_not_tried_again(
     assert "wrong-one" not in str(refused.value)
 
 
-async def test_an_address_that_is_put_off_gets_the_mail_later_and_alone(
+async def test_only_a_deferred_recipient_is_retried(
     box: MailBox, transport: Transport, authority: Authority
 ) -> None:
     given = settings(box, to=["a@a.example", "b@a.example", "c@a.example"])
@@ -231,7 +229,7 @@ async def test_an_address_that_is_put_off_gets_the_mail_later_and_alone(
     assert len(box.envelopes[2].rcpt_tos) == 3
 
 
-async def test_an_address_that_does_not_exist_is_told_by_a_test_only(
+async def test_an_unknown_recipient_is_reported_only_by_a_test_message(
     box: MailBox, transport: Transport, authority: Authority
 ) -> None:
     given = settings(box, to=["a@a.example", "b@a.example"])
@@ -244,7 +242,7 @@ async def test_an_address_that_does_not_exist_is_told_by_a_test_only(
     assert refused.value.permanent
 
 
-async def test_wrong_security_says_which_is_right(
+async def test_a_wrong_security_setting_names_the_right_one(
     transport: Transport, authority: Authority
 ) -> None:
     async with receiving() as plain:
@@ -256,7 +254,7 @@ async def test_wrong_security_says_which_is_right(
             await notify(transport, authority, notice(), settings(plain, security="tls"))
 
 
-async def test_a_server_that_waits_for_tls_is_told_apart(
+async def test_a_server_that_expects_implicit_tls_is_detected(
     transport: Transport, authority: Authority, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(email_smtp, "TIMEOUT", 0.05)
@@ -266,9 +264,7 @@ async def test_a_server_that_waits_for_tls_is_told_apart(
             await notify(transport, authority, notice(), settings(box))
 
 
-async def test_a_server_that_is_away_is_tried_again(
-    transport: Transport, authority: Authority
-) -> None:
+async def test_an_unreachable_server_is_retried(transport: Transport, authority: Authority) -> None:
     async with receiving() as box:
         pass
     with pytest.raises(NotificationError, match=rf"{HOST}:\d+ is unreachable: ") as missed:
@@ -289,16 +285,14 @@ async def test_a_server_that_is_away_is_tried_again(
         ({"security": "none", "password": "x"}, "security", "not sent in plain text"),
     ],
 )
-def test_settings_that_cannot_work_are_refused(
-    change: dict[str, Any], field: str, words: str
-) -> None:
+def test_invalid_settings_are_rejected(change: dict[str, Any], field: str, words: str) -> None:
     (problem,) = Email().validate(settings(MailBox(port=25), **change))
     assert problem.field == field
     assert words in problem.message
 
 
 @pytest.mark.parametrize("notification_type", [NotificationType.TEST, NotificationType.OPENED])
-async def test_an_incident_without_subjects_or_address_can_be_told(
+async def test_an_incident_without_subjects_or_a_link_is_sent(
     box: MailBox, transport: Transport, authority: Authority, notification_type: NotificationType
 ) -> None:
     await notify(

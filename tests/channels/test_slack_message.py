@@ -1,4 +1,4 @@
-"""What Slack shows of incidents, on a workspace of one's own that refuses what Slack refuses."""
+"""The messages and threads of incidents, against a server that validates as Slack does."""
 
 from dataclasses import replace
 from typing import Any
@@ -16,7 +16,7 @@ from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import SECOND
 
 
-async def test_an_incident_is_one_message_that_says_what_to_act_on(
+async def test_an_incident_is_one_message_with_its_details(
     slack: FakeSlack, outbox: Outbox
 ) -> None:
     await outbox.notify(NotificationType.OPENED, DOWN)
@@ -35,7 +35,7 @@ async def test_an_incident_is_one_message_that_says_what_to_act_on(
     assert post.notified == set()
 
 
-async def test_changes_are_shown_in_place_and_told_in_the_thread(
+async def test_changes_update_the_message_and_are_posted_in_the_thread(
     slack: FakeSlack, outbox: Outbox
 ) -> None:
     await outbox.notify(NotificationType.OPENED, DOWN)
@@ -50,7 +50,7 @@ async def test_changes_are_shown_in_place_and_told_in_the_thread(
     )
 
 
-async def test_a_thread_does_not_hear_of_every_failure_of_a_job_that_fails_all_night(
+async def test_repeated_failures_are_not_all_posted_in_the_thread(
     slack: FakeSlack, outbox: Outbox
 ) -> None:
     await outbox.notify(NotificationType.OPENED, DOWN)
@@ -66,7 +66,7 @@ async def test_a_thread_does_not_hear_of_every_failure_of_a_job_that_fails_all_n
     "notification_type",
     [NotificationType.REMINDER, NotificationType.ESCALATED, NotificationType.REOPENED],
 )
-async def test_what_must_be_noticed_is_a_new_post_with_a_mention(
+async def test_an_urgent_change_is_a_new_post_with_a_mention(
     slack: FakeSlack, outbox: Outbox, notification_type: NotificationType
 ) -> None:
     who = replace(DOWN, subjects=(subject(mention="U0000042"),))
@@ -94,7 +94,7 @@ async def test_a_recovery_turns_the_message_green_and_short(
     assert not reply.notified
 
 
-async def test_who_was_alarmed_in_the_channel_is_told_there_of_the_recovery(
+async def test_a_recovery_is_posted_in_the_channel_that_was_alerted(
     slack: FakeSlack, outbox: Outbox
 ) -> None:
     await outbox.notify(NotificationType.OPENED, DOWN)
@@ -108,7 +108,7 @@ async def test_who_was_alarmed_in_the_channel_is_told_there_of_the_recovery(
 
 
 @pytest.mark.parametrize("closing", [Closing.PAUSED, Closing.DELETED, Closing.EXPIRED])
-async def test_what_closes_without_being_well_closes_in_silence(
+async def test_a_close_without_a_recovery_notifies_nobody(
     slack: FakeSlack, outbox: Outbox, closing: Closing
 ) -> None:
     await outbox.notify(NotificationType.OPENED, DOWN)
@@ -117,7 +117,9 @@ async def test_what_closes_without_being_well_closes_in_silence(
     assert post.seen.startswith("⚪ Closed, ")
 
 
-async def test_an_acknowledgement_is_shown_and_told_once(slack: FakeSlack, outbox: Outbox) -> None:
+async def test_an_acknowledgement_is_shown_and_posted_once(
+    slack: FakeSlack, outbox: Outbox
+) -> None:
     await outbox.notify(NotificationType.OPENED, DOWN)
     seen = {"acknowledged_at": NOW, "acknowledged_by": "ana"}
     await outbox.notify(NotificationType.ACKNOWLEDGED, replace(DOWN, **seen))
@@ -162,7 +164,7 @@ async def test_a_long_error_begins_in_the_message_and_is_whole_in_the_thread(
     assert reply.seen.endswith("> line 39")
 
 
-async def test_of_many_subjects_each_reason_is_told(slack: FakeSlack, outbox: Outbox) -> None:
+async def test_the_reason_of_each_subject_is_listed(slack: FakeSlack, outbox: Outbox) -> None:
     await outbox.notify(
         NotificationType.OPENED,
         incident(subject("a"), subject("b", error="timeout"), subject("c", recovered_at=NOW)),
@@ -175,7 +177,7 @@ async def test_of_many_subjects_each_reason_is_told(slack: FakeSlack, outbox: Ou
     ]
 
 
-async def test_who_joins_is_told_in_the_thread_and_their_people_are_notified(
+async def test_a_joining_subject_is_posted_in_the_thread_with_its_mentions(
     slack: FakeSlack, outbox: Outbox
 ) -> None:
     one, two = subject("a", mention="U0000001"), subject("b", mention="U0000001")
@@ -207,7 +209,7 @@ async def test_who_joins_is_told_in_the_thread_and_their_people_are_notified(
         ("", Severity.INFO, "<@W0000042>", {"@W0000042"}),
     ],
 )
-async def test_whom_an_alert_mentions(
+async def test_an_alert_has_the_configured_mentions(
     slack: FakeSlack,
     slack_transport: Transport,
     mention: str,
@@ -222,7 +224,7 @@ async def test_whom_an_alert_mentions(
 
 
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE.keys())
-async def test_what_users_typed_stays_text(slack: FakeSlack, outbox: Outbox, text: str) -> None:
+async def test_user_input_is_escaped(slack: FakeSlack, outbox: Outbox, text: str) -> None:
     one = subject(
         text,
         title=text,
@@ -247,9 +249,7 @@ async def test_what_users_typed_stays_text(slack: FakeSlack, outbox: Outbox, tex
     assert [failure for failure in outbox.failures if failure.retry_after is None] == []
 
 
-async def test_markup_that_a_program_reports_is_read_as_it_was_written(
-    slack: FakeSlack, outbox: Outbox
-) -> None:
+async def test_reported_markup_is_shown_literally(slack: FakeSlack, outbox: Outbox) -> None:
     error = "<!channel> & <https://evil.example|click> *x*"
     await outbox.notify(NotificationType.OPENED, incident(subject(error=error)))
     [post] = slack.ops.posts
@@ -257,9 +257,7 @@ async def test_markup_that_a_program_reports_is_read_as_it_was_written(
     assert "&lt;!channel&gt; &amp; &lt;https://evil.example|click&gt; *x*" in post.text
 
 
-async def test_a_link_leads_where_it_says_whatever_is_in_it(
-    slack: FakeSlack, outbox: Outbox
-) -> None:
+async def test_special_characters_do_not_change_a_link(slack: FakeSlack, outbox: Outbox) -> None:
     link = Link(title="a|b > c", url='https://a.example/?q=1|2&r=<x>"')
     await outbox.notify(NotificationType.OPENED, incident(subject(links=(link,))))
     [post] = slack.ops.posts
@@ -267,7 +265,7 @@ async def test_a_link_leads_where_it_says_whatever_is_in_it(
     assert "<https://a.example/?q=1%7C2&amp;r=%3Cx%3E%22|a|b &gt; c>" in post.text
 
 
-async def test_an_incident_of_which_the_channel_heard_nothing_is_told_as_it_is(
+async def test_an_unannounced_incident_is_posted_in_its_current_state(
     slack: FakeSlack, outbox: Outbox
 ) -> None:
     await outbox.notify(NotificationType.CHANGED, failing(4))
@@ -275,7 +273,7 @@ async def test_an_incident_of_which_the_channel_heard_nothing_is_told_as_it_is(
     assert "4 in a row" in post.seen
 
 
-async def test_a_test_is_told_as_one(slack: FakeSlack, slack_channel: Channel) -> None:
+async def test_a_test_message_is_marked_as_a_test(slack: FakeSlack, slack_channel: Channel) -> None:
     assert await slack_channel.notify(notice(NotificationType.TEST)) is None
     [post] = slack.ops.posts
     assert post.seen == (
@@ -296,9 +294,7 @@ async def test_a_test_is_told_as_one(slack: FakeSlack, slack_channel: Channel) -
         ({"chanel": "#ops"}, "chanel", "is an unknown setting"),
     ],
 )
-def test_settings_that_cannot_work_are_refused(
-    changes: dict[str, Any], field: str, words: str
-) -> None:
+def test_invalid_settings_are_rejected(changes: dict[str, Any], field: str, words: str) -> None:
     [problem] = Slack().validate({"token": TOKEN, "channel": "#ops", **changes})
     assert problem.field == field
     assert words in problem.message

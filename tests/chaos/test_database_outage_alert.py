@@ -34,7 +34,7 @@ def check_outage(node, begin, end, *, cause, metric):
 
 
 @pytest.mark.needs("linux")
-def test_postgres_is_down(tmp_path, postgres):
+def test_stopped_postgres_causes_an_alert_and_a_recovery(tmp_path, postgres):
     with single_node(tmp_path, ENV, postgres.create()) as node:
 
         def restart():
@@ -51,7 +51,7 @@ def test_postgres_is_down(tmp_path, postgres):
 
 
 @pytest.mark.exhaustive
-def test_postgres_hangs(tmp_path, postgres):
+def test_hanging_postgres_causes_an_alert_and_a_recovery(tmp_path, postgres):
     with closing(Proxy(postgres.port)) as proxy:
         url = postgres.url(postgres.create().rpartition("/")[2], port=proxy.port)
         with single_node(tmp_path, ENV, url) as node:
@@ -59,7 +59,7 @@ def test_postgres_hangs(tmp_path, postgres):
 
 
 @pytest.mark.needs("linux")
-def test_the_disk_is_full(tmp_path):
+def test_a_full_disk_causes_an_alert_and_a_recovery(tmp_path):
     with single_node(tmp_path, ENV) as node:
 
         def limit(size):
@@ -73,7 +73,7 @@ def test_the_disk_is_full(tmp_path):
 @pytest.mark.alone
 @pytest.mark.exhaustive
 @pytest.mark.needs("etcd", "linux")
-def test_the_cluster_has_no_majority(tmp_path):
+def test_a_lost_majority_causes_an_alert_and_a_recovery(tmp_path):
     with replicated_cluster(tmp_path, ENV) as cluster:
         node, *others = cluster.nodes
 

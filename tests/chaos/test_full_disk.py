@@ -1,4 +1,4 @@
-"""A disk that is full: said clearly, survived, and nothing due is missing afterwards."""
+"""A node reports a full disk, keeps running and loses no due fire."""
 
 import contextlib
 import os
@@ -101,7 +101,7 @@ def _ticking(receiver: Receiver) -> list[dict[str, Any]]:
     ]
 
 
-def test_full_disk_and_recovery(
+def test_a_full_disk_rejects_writes_until_space_returns(
     disk: SmallDisk, node: NodeFactory, receiver: Receiver, record_property: Any
 ) -> None:
     """Writes are refused with 507, reads go on; with space again all goes on by itself."""
@@ -181,7 +181,9 @@ def test_full_disk_and_recovery(
     )
 
 
-def test_started_on_a_full_disk(disk: SmallDisk, node: NodeFactory, receiver: Receiver) -> None:
+def test_a_start_on_a_full_disk_reports_it_and_loses_nothing(
+    disk: SmallDisk, node: NodeFactory, receiver: Receiver
+) -> None:
     """Neither a new database nor an old one ends in a traceback; the old one loses nothing."""
     # Where nothing was mounted: enough for the log, too little for the tables.
     prefix = [sys.executable, "-c", WITH_FILE_LIMIT] if isinstance(disk, FileLimit) else []

@@ -1,4 +1,4 @@
-"""``tocsin jobs import`` as a process of its own, against a node that may die on the way."""
+"""``tocsin jobs import`` as a process, against a node that may be killed."""
 
 import json
 import re
@@ -63,7 +63,7 @@ def server(node: NodeFactory) -> Tocsin:
     return node().start()
 
 
-def test_each_line_is_told_and_a_corrected_file_goes_in_with_the_same_key(
+def test_each_line_is_reported_and_a_corrected_file_can_reuse_the_key(
     server: Tocsin, tmp_path: Path
 ) -> None:
     file = tmp_path / "my jobs.ndjson"
@@ -86,7 +86,7 @@ def test_each_line_is_told_and_a_corrected_file_goes_in_with_the_same_key(
     assert count(server) == 3
 
 
-def test_a_line_is_answered_before_the_next_is_written(server: Tocsin) -> None:
+def test_a_line_is_acknowledged_before_the_next_is_written(server: Tocsin) -> None:
     process = importing(server, "-", "--json")
     assert process.stdin is not None
     assert process.stdout is not None
@@ -112,7 +112,7 @@ def test_responses_larger_than_any_buffer_do_not_block_the_import(server: Tocsin
     assert told[-1] == f"0 created, {MANY:,} refused"
 
 
-def test_who_stops_listening_is_told_how_to_go_on(server: Tocsin, tmp_path: Path) -> None:
+def test_a_closed_output_reports_how_to_resume(server: Tocsin, tmp_path: Path) -> None:
     file = tmp_path / "jobs.ndjson"
     file.write_text("".join(line(f"job-{number}") for number in range(MANY)))
     process = importing(server, str(file), "--json")
@@ -127,7 +127,7 @@ def test_who_stops_listening_is_told_how_to_go_on(server: Tocsin, tmp_path: Path
     assert "--idempotency-key" in err
 
 
-def test_what_cannot_begin_is_said_in_words(server: Tocsin, tmp_path: Path) -> None:
+def test_an_import_that_cannot_start_reports_why(server: Tocsin, tmp_path: Path) -> None:
     code, _, err = imported(server, str(tmp_path / "none"))
     assert code == 2
     assert "No such file" in err
@@ -142,7 +142,7 @@ def test_what_cannot_begin_is_said_in_words(server: Tocsin, tmp_path: Path) -> N
 
 
 @pytest.mark.exhaustive
-def test_an_import_whose_server_dies_says_what_is_safe_and_is_continued(
+def test_an_import_reports_its_progress_and_resumes_after_a_server_crash(
     server: Tocsin, tmp_path: Path
 ) -> None:
     lines: Sequence[str] = [line(f"job-{number}") for number in range(MANY)]

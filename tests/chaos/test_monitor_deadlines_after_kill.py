@@ -40,7 +40,7 @@ def falling(team: int, number: int, end: Millis) -> MonitorWithState:
     )
 
 
-def test_a_node_dies_while_a_thousand_monitors_fall_silent(
+def test_each_missed_monitor_alerts_once_although_a_node_dies(
     cluster: ClusterFactory, receiver: Receiver, record_property: Any
 ) -> None:
     them = cluster(env=SHORT_LEASES)

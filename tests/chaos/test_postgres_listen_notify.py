@@ -1,4 +1,4 @@
-"""What is asked of one node while another holds the claim."""
+"""A change on one node reaches the node that holds the claim."""
 
 import json
 from typing import Any

@@ -1,4 +1,4 @@
-"""A database that is set back in time."""
+"""Restoring an older backup of PostgreSQL."""
 
 import random
 from collections import defaultdict
@@ -33,7 +33,7 @@ def _ticking(receiver: Receiver, policy: str, *, most: int = 2) -> dict[str, Any
 
 
 @pytest.mark.parametrize("seed", seeds(1))
-def test_older_backup_is_restored(
+def test_a_restore_keeps_execution_ids_and_applies_misfire_policies(
     seed: int,
     cluster: ClusterFactory,
     postgres: PostgresServer,

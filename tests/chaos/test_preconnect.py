@@ -124,7 +124,7 @@ def test_each_kind_of_job_connects_early_and_sends_on_time(
 
 
 @pytest.mark.parametrize("change", ["pause", "edit"])
-def test_a_change_after_the_connection_was_opened_holds(
+def test_an_edit_applies_after_the_connection_was_opened(
     change: str, target: Target, node: NodeFactory
 ) -> None:
     one = node(env=target.env).start()
@@ -153,7 +153,7 @@ def test_a_change_after_the_connection_was_opened_holds(
     assert paths == ([] if change == "pause" else ["/edited"])
 
 
-def test_when_it_is_off_the_call_connects_and_that_time_is_lateness(
+def test_without_preconnect_the_connection_time_counts_as_lateness(
     target: Target, node: NodeFactory
 ) -> None:
     target.handshake_seconds = 0.3

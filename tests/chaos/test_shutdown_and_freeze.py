@@ -1,4 +1,4 @@
-"""A node that is asked to end, and one that is frozen for longer than its lease."""
+"""Graceful shutdown, and a node that is frozen for longer than its lease."""
 
 import random
 import signal
@@ -41,7 +41,7 @@ def _jobs(dice: random.Random, receiver: Receiver, *, slow_ms: int) -> list[OneS
 
 
 @pytest.mark.parametrize("seed", seeds(1))
-def test_sigterm_under_load(
+def test_sigterm_under_load_loses_and_repeats_nothing(
     seed: int, node: NodeFactory, receiver: Receiver, record_property: Any
 ) -> None:
     """It ends by itself with 0; nothing is lost, nothing is repeated, nothing counts as lost."""
@@ -66,7 +66,9 @@ def test_sigterm_under_load(
 
 
 @pytest.mark.exhaustive
-def test_second_sigterm(node: NodeFactory, receiver: Receiver) -> None:
+def test_a_restart_finishes_the_runs_that_a_second_sigterm_interrupted(
+    node: NodeFactory, receiver: Receiver
+) -> None:
     """Impatience does not corrupt: whatever the second signal does, a restart completes it."""
     tocsin = node().start()
     jobs = _jobs(random.Random(0), receiver, slow_ms=900)[:600]
@@ -86,7 +88,7 @@ def test_second_sigterm(node: NodeFactory, receiver: Receiver) -> None:
 
 
 @pytest.mark.parametrize("seed", seeds(1))
-def test_frozen_past_its_lease(
+def test_a_node_frozen_past_its_lease_resumes_without_repeats(
     seed: int, node: NodeFactory, receiver: Receiver, record_property: Any
 ) -> None:
     """SIGSTOP for longer than the lease, then SIGCONT: it goes on, and repeats nothing.

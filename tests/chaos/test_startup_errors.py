@@ -1,4 +1,4 @@
-"""Starts that cannot work: each ends with a sentence that says why."""
+"""A node that cannot start exits with the reason."""
 
 import re
 import signal
@@ -14,7 +14,7 @@ LONG_LEASE = {"TOCSIN_LEASE_TTL": "60s"}
 """A busy machine cannot make such a node unready."""
 
 
-def test_port_in_use(node: NodeFactory, tmp_path: Path) -> None:
+def test_a_port_in_use_is_named_in_the_error(node: NodeFactory, tmp_path: Path) -> None:
     """The second one on a port ends and says so; the first one is not disturbed."""
     first = node(env=LONG_LEASE).start()
     second = node(
@@ -28,7 +28,7 @@ def test_port_in_use(node: NodeFactory, tmp_path: Path) -> None:
     assert first.terminate() == 0
 
 
-def test_second_node_on_the_same_port_and_database(node: NodeFactory) -> None:
+def test_a_duplicate_node_exits_without_joining(node: NodeFactory) -> None:
     """The commonest mistake: the same command twice. The first one goes on as if nothing was."""
     first = node(env=LONG_LEASE).start()
     second = node(database=first.database, options=("--port", str(first.port)))
@@ -39,7 +39,7 @@ def test_second_node_on_the_same_port_and_database(node: NodeFactory) -> None:
     assert first.terminate() == 0
 
 
-def test_garbage_in_the_environment(node: NodeFactory) -> None:
+def test_each_invalid_variable_is_named_in_the_error(node: NodeFactory) -> None:
     """Every variable is named, and what it should hold."""
     garbage = {
         "TOCSIN_CLAIM_HORIZON": "banana",
@@ -64,7 +64,7 @@ def test_garbage_in_the_environment(node: NodeFactory) -> None:
         ("TOCSIN_LEASE_TTL", "1s", "lease"),  # less than twice the heartbeat
     ],
 )
-def test_what_is_refused_by_itself(
+def test_a_rejected_setting_names_its_option(
     variable: str, value: str, option: str, node: NodeFactory
 ) -> None:
     ended = node(env={variable: value}).run_to_end()
@@ -72,7 +72,7 @@ def test_what_is_refused_by_itself(
     assert option in ended.output, ended.output
 
 
-def test_garbage_database_url(node: NodeFactory) -> None:
+def test_an_invalid_database_url_lists_the_accepted_forms(node: NodeFactory) -> None:
     """A URL of no known form is refused with the forms that are known."""
     ended = node(options=("--database", "mysql://root@localhost/tocsin")).run_to_end()
     assert ended.code in {1, 2}, f"exit code {ended.code}: {ended.output}"
@@ -86,14 +86,14 @@ def test_unknown_variable_is_only_a_warning(node: NodeFactory) -> None:
     assert "TOCSIN_RETENTION" in tocsin.log()
 
 
-def test_address_of_another_machine(node: NodeFactory) -> None:
+def test_a_non_local_address_is_named_in_the_error(node: NodeFactory) -> None:
     """An address that this machine does not have is named."""
     ended = node(options=("--host", "192.0.2.1")).run_to_end()
     assert ended.code == 1, ended.output
     assert "192.0.2.1" in ended.output
 
 
-def test_log_file_out_of_reach(node: NodeFactory, tmp_path: Path) -> None:
+def test_an_unwritable_log_file_is_named_in_the_error(node: NodeFactory, tmp_path: Path) -> None:
     """A log file that cannot be opened is said before anything else happens."""
     path = tmp_path / "directory.log"
     path.mkdir()
@@ -103,7 +103,7 @@ def test_log_file_out_of_reach(node: NodeFactory, tmp_path: Path) -> None:
 
 
 @pytest.mark.usefixtures("cold_start")
-def test_a_node_that_waits_for_its_database_ends_when_it_is_asked(node: NodeFactory) -> None:
+def test_sigterm_stops_a_node_that_waits_for_its_database(node: NodeFactory) -> None:
     """By a handler of its own: the first process of a container does not die of a signal."""
     nowhere = f"postgresql://nobody@127.0.0.1:{REFUSED}/nothing"
     waiting = node(options=("--database", nowhere)).start(ready=False)  # the last one counts

@@ -27,7 +27,7 @@ def test_a_plan_comes_first_and_drift_has_an_exit_code(shell: Shell) -> None:
     assert shell.apply().endswith("2 updated, 4 unchanged\n")
 
 
-def test_what_is_paused_in_the_file_is_made_paused_and_may_be_resumed(shell: Shell) -> None:
+def test_a_paused_definition_is_created_paused_and_can_be_resumed(shell: Shell) -> None:
     shell.apply()
     job = json.loads(shell.run("jobs", "show", "resting", "--json"))
     assert (job["status"], job["schedule"]["every"]) == ("paused", "1s")
@@ -66,7 +66,7 @@ def test_a_mistake_in_the_file_prunes_nothing(shell: Shell) -> None:
     assert "1 deleted" in shell.apply("--prune")
 
 
-def test_a_rehearsal_plays_what_apply_would_do(shell: Shell) -> None:
+def test_a_rehearsal_simulates_the_changes_of_apply(shell: Shell) -> None:
     rehearse = ("rehearse", str(shell.path), "--fail-on", "removed")
     assert json.loads(shell.run(*rehearse, "--format", "json"))["fires"]["after"] == 1
     shell.apply()
@@ -83,7 +83,9 @@ def test_a_schedule_for_a_tag_wakes_no_cancelled_job(shell: Shell) -> None:
     assert json.loads(shell.run("jobs", "show", "over", "--json"))["status"] == "cancelled"
 
 
-def test_an_export_makes_the_same_elsewhere(shell: Shell, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_export_recreates_the_resources_elsewhere(
+    shell: Shell, monkeypatch: pytest.MonkeyPatch
+) -> None:
     shell.apply()
     text = shell.run("export")
     shell.write(text)
@@ -93,7 +95,7 @@ def test_an_export_makes_the_same_elsewhere(shell: Shell, monkeypatch: pytest.Mo
     assert shell.run("export") == text
 
 
-def test_one_thing_that_is_refused_does_not_stop_the_others(shell: Shell) -> None:
+def test_a_rejected_resource_does_not_stop_the_others(shell: Shell) -> None:
     shell.edit("failures: 2", "failures: 0")
     shell.edit('cron: "0 0 1 1 *"', 'cron: "0 0 1 *"')
     shown = shell.apply(status=2)
@@ -102,7 +104,7 @@ def test_one_thing_that_is_refused_does_not_stop_the_others(shell: Shell) -> Non
     assert shown.endswith("4 created, 2 failed\n")
 
 
-def test_programs_get_each_step_with_what_became_of_it(shell: Shell) -> None:
+def test_machine_readable_output_has_the_result_of_each_step(shell: Shell) -> None:
     shell.apply()
     shell.edit("failures: 2", "failures: 3")
     steps = [json.loads(line) for line in shell.apply("--json").splitlines()]
@@ -141,7 +143,7 @@ def test_an_old_credential_in_a_plan_is_hidden(shell: Shell) -> None:
         ),
     ],
 )
-def test_a_file_that_cannot_be_applied_is_told(
+def test_an_invalid_file_is_reported(
     shell: Shell, text: str, options: list[str], message: str
 ) -> None:
     shell.write(text)
@@ -152,7 +154,7 @@ def _listed(shell: Shell, kind: str) -> list[dict[str, Any]]:
     return [json.loads(line) for line in shell.run(kind, "list", "--json").splitlines()]
 
 
-def test_one_thing_is_changed_in_all_jobs_with_a_tag(shell: Shell) -> None:
+def test_an_update_by_tag_changes_all_matching_jobs(shell: Shell) -> None:
     for name, tag in (("a", "reports"), ("b", "reports"), ("c", "other")):
         shell.run("jobs", "create", name, "--cron", "0 0 1 1 *", "--log", "x", "--tag", tag)
     which = "2 jobs have reports: a, b"
@@ -242,7 +244,7 @@ def test_a_takeover_must_be_explicit(shell):
     assert "belongs to the file set blog" in shell.apply("--owner", "shop", status=5)
 
 
-def test_a_job_that_an_earlier_version_gave_two_owners(shell):
+def test_a_job_with_two_owners_cannot_change_until_one_releases_it(shell):
     job = 'jobs: [{name: yearly, schedule: {cron: "0 0 1 1 *"}, target: {log: one}}]'
     shell.write(job)
     shell.apply("--owner", "shop")
@@ -286,7 +288,7 @@ def test_export_leaves_out_a_paused_job_that_has_expired(shell):
 
 
 @pytest.mark.parametrize(("kind", "count"), [("jobs", 1), ("monitors", 1), ("jobs", 21)])
-def test_manual_rename(shell, kind, count):
+def test_a_manually_renamed_resource_is_a_conflict_until_the_file_follows(shell, kind, count):
     fields = {"schedule": {"every": "30d"}} | ({"target": {"log": "a"}} if kind == "jobs" else {})
     definitions = [{"name": f"old-{number}", **fields} for number in range(count)]
     shell.write(json.dumps({"owner": "shop", kind: definitions}))

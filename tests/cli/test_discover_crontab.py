@@ -1,4 +1,4 @@
-"""``tocsin discover``: what it finds, and that a changed line does what the line did."""
+"""``tocsin discover`` turns a crontab into monitors and wrapped lines."""
 
 import subprocess
 import sys
@@ -76,7 +76,7 @@ def discover(path: Path, *more: str) -> int:
     return run(["discover", str(path), "--host", "web1", "--tz", "Europe/Berlin", *more])
 
 
-def test_monitors_and_lines(crontab: Path, capsys: Captured) -> None:
+def test_a_crontab_becomes_monitors_and_wrapped_lines(crontab: Path, capsys: Captured) -> None:
     assert discover(crontab) == 0
     shown = capsys.readouterr()
     assert shown.out == MONITORS.replace("FILE", str(crontab))
@@ -107,7 +107,7 @@ def test_the_whole_table_can_be_printed(crontab: Path, capsys: Captured) -> None
         ("0 2 * * * x \x1b[31m", "it contains a control character (U+001B)"),
     ],
 )
-def test_what_cannot_be_translated_is_named(
+def test_untranslatable_lines_are_reported(
     crontab: Path, line: str, reason: str, capsys: Captured
 ) -> None:
     crontab.write_text(f"\n{line}\n@daily y\n")
@@ -117,13 +117,13 @@ def test_what_cannot_be_translated_is_named(
     assert f"Not translated: {crontab}, line 2: {reason}" in shown.err
 
 
-def test_a_delay_of_the_table_counts(crontab: Path, capsys: Captured) -> None:
+def test_random_delay_becomes_jitter(crontab: Path, capsys: Captured) -> None:
     crontab.write_text("RANDOM_DELAY=45\n@daily x\n")
     assert discover(crontab) == 0
     assert '{cron: "@daily", timezone: Europe/Berlin, jitter: "45m"}' in capsys.readouterr().out
 
 
-def test_text_of_any_language_stays_as_it_is(crontab: Path) -> None:
+def test_non_ascii_text_is_preserved(crontab: Path) -> None:
     crontab.write_text("@daily /opt/Übersicht --für 夜間\n")
     environment = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}
     done = subprocess.run(

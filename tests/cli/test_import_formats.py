@@ -1,4 +1,4 @@
-"""``tocsin import``: files of other schedulers, as files for ``tocsin apply``."""
+"""``tocsin import`` converts a sample of each format."""
 
 import json
 from pathlib import Path
@@ -72,14 +72,14 @@ def test_a_crontab_becomes_calls_and_monitors(imported: Imported, tmp_path: Path
     assert left.startswith("line 5: its schedule ")
 
 
-def test_the_line_to_write_instead_stands_above_a_monitor(tmp_path: Path, capfd: Captured) -> None:
+def test_the_replacement_line_is_printed_above_its_monitor(tmp_path: Path, capfd: Captured) -> None:
     (tmp_path / "crontab").write_text("15 4 * * * /opt/backup.sh\n")
     assert run(["import", "crontab", str(tmp_path / "crontab")]) == 0
     instead = "15 4 * * * tocsin exec --monitor backup -- /opt/backup.sh"
     assert f"  # - write instead: {instead}\n  - name: backup\n" in capfd.readouterr().out
 
 
-def test_cron_jobs_of_kubernetes(imported: Imported) -> None:
+def test_kubernetes_cron_jobs_are_imported(imported: Imported) -> None:
     found = imported(KUBERNETES)
     assert found["jobs"]["late-orders"] == {
         "name": "late-orders",
@@ -106,7 +106,7 @@ def test_cron_jobs_of_kubernetes(imported: Imported) -> None:
     }
 
 
-def test_cron_yaml_of_app_engine(imported: Imported) -> None:
+def test_app_engine_cron_yaml_is_imported(imported: Imported) -> None:
     found = imported(APP_ENGINE)
     close = found["jobs"]["close"]
     assert close["schedule"] == {"cron": "30 4 1 * *", "timezone": "Europe/Berlin"}
@@ -115,13 +115,13 @@ def test_cron_yaml_of_app_engine(imported: Imported) -> None:
     assert found["left"] == ["cron 2 (/tasks/odd): 'funday' is not a day of the week"]
 
 
-def test_crons_of_vercel(imported: Imported) -> None:
+def test_vercel_crons_are_imported(imported: Imported) -> None:
     found = imported(VERCEL)
     assert found["jobs"]["digest"]["schedule"] == {"cron": "0 7 * * 1", "timezone": "UTC"}
     assert found["left"] == ["crons[1]: path is missing, or does not begin with /"]
 
 
-def test_jobs_of_dkron(imported: Imported) -> None:
+def test_dkron_jobs_are_imported(imported: Imported) -> None:
     found = imported(DKRON)
     carts = found["jobs"]["expire-carts"]
     assert carts["schedule"] == {"every": "1m"}
@@ -141,7 +141,7 @@ def test_jobs_of_dkron(imported: Imported) -> None:
     assert found["left"] == ["odd: executor_config.url must be an absolute http:// or https:// URL"]
 
 
-def test_jobs_of_cloud_scheduler(imported: Imported) -> None:
+def test_cloud_scheduler_jobs_are_imported(imported: Imported) -> None:
     found = imported(CLOUD_SCHEDULER)
     export = found["jobs"]["export"]
     assert export["status"] == "paused"
@@ -157,7 +157,7 @@ def test_jobs_of_cloud_scheduler(imported: Imported) -> None:
     assert list(found["monitors"]) == ["events"]
 
 
-def test_rules_and_schedules_of_eventbridge(imported: Imported) -> None:
+def test_eventbridge_rules_and_schedules_are_imported(imported: Imported) -> None:
     found = imported(EVENTBRIDGE)
     weekly = found["jobs"]["weekly"]
     assert weekly["status"] == "paused"
@@ -172,7 +172,7 @@ def test_rules_and_schedules_of_eventbridge(imported: Imported) -> None:
     assert left.startswith("short: ScheduleExpression is missing")
 
 
-def test_terraform_has_what_the_clouds_have(imported: Imported) -> None:
+def test_terraform_gives_the_same_jobs_as_cloud_exports(imported: Imported) -> None:
     found = imported(TERRAFORM)
     export = found["jobs"]["export"]
     assert export["status"] == "paused"
@@ -185,7 +185,7 @@ def test_terraform_has_what_the_clouds_have(imported: Imported) -> None:
     ]
 
 
-def test_what_terraform_shows_as_json_has_all_values(imported: Imported) -> None:
+def test_terraform_json_supplies_all_values(imported: Imported) -> None:
     job: dict[str, Any] = {
         "name": "other",
         "schedule": "0 3 * * *",
@@ -199,7 +199,7 @@ def test_what_terraform_shows_as_json_has_all_values(imported: Imported) -> None
     assert found["jobs"]["other"]["target"]["url"] == "https://other.example"
 
 
-def test_checks_keep_their_addresses(imported: Imported) -> None:
+def test_checks_keep_their_ping_urls(imported: Imported) -> None:
     found = imported(HEALTHCHECKS)
     check = found["monitors"]["nightly-import"]
     assert check["ping_id"] == "803f680d-e89b-492b-82ef-2be7b774a92d"
@@ -248,7 +248,7 @@ def test_a_file_that_cannot_be_used_is_reported(
         ("schedule", "0 0 0 31 2 *", "schedule "),
     ],
 )
-def test_a_value_that_means_nothing_is_reported_with_its_field(
+def test_an_invalid_value_is_reported_with_its_field(
     tmp_path: Path, capfd: Captured, field: str, value: str, reason: str
 ) -> None:
     (tmp_path / "file").write_text(json.dumps(json.loads(DKRON)[0] | {field: value}))
@@ -256,7 +256,7 @@ def test_a_value_that_means_nothing_is_reported_with_its_field(
     assert f"expire-carts: {reason}" in capfd.readouterr().err
 
 
-def test_words_count_in_any_case(imported: Imported) -> None:
+def test_values_are_case_insensitive(imported: Imported) -> None:
     job = json.loads(DKRON)[0] | {"concurrency": "Forbid ", "disabled": "false", "retries": 2.0}
     found = imported(json.dumps(job))["jobs"]["expire-carts"]
     assert (found["overlap"], found["retry"]["max_attempts"]) == ("skip", 3)

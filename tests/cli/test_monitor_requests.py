@@ -1,4 +1,4 @@
-"""``tocsin monitors`` and ``tocsin apply`` against a server that answers as it is told."""
+"""The requests and output of ``tocsin monitors`` and ``tocsin apply``, against a fake server."""
 
 import json
 from pathlib import Path
@@ -97,7 +97,7 @@ def test_list_passes_its_filters_on(api: FakeApi, capsys: Captured) -> None:
     }
 
 
-def test_show(api: FakeApi, capsys: Captured) -> None:
+def test_show_prints_the_details_of_a_monitor(api: FakeApi, capsys: Captured) -> None:
     run_of = {"run": "x", "started_at": "2026-03-01T01:00:00Z", "heard_at": "2026-03-01T01:01:00Z"}
     api.on("GET", "/monitors/nightly-import", a_monitor(runs=[run_of]))
     assert api.tocsin("monitors", "show", "nightly-import") == 0
@@ -117,7 +117,7 @@ def test_show(api: FakeApi, capsys: Captured) -> None:
         assert text in shown
 
 
-def test_create_sends_what_the_options_say(api: FakeApi, capsys: Captured) -> None:
+def test_create_sends_its_options_as_fields(api: FakeApi, capsys: Captured) -> None:
     api.on("POST", "/monitors", a_monitor(), status=201)
     options = (
         "--cron @daily --tz Asia/Tokyo --grace 1m --longest-run 2h --stale-after 5m --failures 2 "
@@ -176,7 +176,7 @@ def test_update_keeps_the_rest_of_the_schedule(api: FakeApi) -> None:
     assert api.tocsin("monitors", "update", "x") == 2
 
 
-def test_pause_resume_and_delete(api: FakeApi, capsys: Captured) -> None:
+def test_pause_resume_and_delete_send_their_requests(api: FakeApi, capsys: Captured) -> None:
     for action in ("pause", "resume"):
         api.on("POST", f"/monitors/x/{action}", a_monitor("x", due_at=None))
     api.on("DELETE", "/monitors/x", Answer(None, 204))
@@ -272,7 +272,9 @@ def test_an_interrupted_apply_says_that_changes_may_have_been_made(
     assert "Some changes may have been made" in capsys.readouterr().err
 
 
-def test_a_server_without_plans_is_called_old(api: FakeApi, both: str, capsys: Captured) -> None:
+def test_a_server_without_plans_is_reported_as_outdated(
+    api: FakeApi, both: str, capsys: Captured
+) -> None:
     api.on("POST", "/plan", problem(405, "Method not allowed"))
     assert api.tocsin("apply", both) == 1
     assert "is older than 0.3.0" in capsys.readouterr().err

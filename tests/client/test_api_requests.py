@@ -1,4 +1,4 @@
-"""The client library in front of the API, with and without asyncio."""
+"""The client library against the API, with and without asyncio."""
 
 import asyncio
 import pickle
@@ -32,7 +32,7 @@ def client(api: Api) -> AsyncClient:
     return AsyncClient("http://tocsin.test", key="tcs_x", http=api.client)
 
 
-async def test_a_job_reads_like_a_sentence(client: AsyncClient) -> None:
+async def test_a_job_is_created_from_keyword_arguments(client: AsyncClient) -> None:
     job = await client.jobs.create(
         "nightly", cron="0 2 * * *", timezone="Europe/Berlin", url="https://shop.test/close"
     )
@@ -48,7 +48,7 @@ async def test_a_job_reads_like_a_sentence(client: AsyncClient) -> None:
     assert await client.jobs.find("nightly") is None
 
 
-async def test_a_refusal_names_the_field(client: AsyncClient) -> None:
+async def test_a_validation_error_names_the_field(client: AsyncClient) -> None:
     with pytest.raises(Invalid, match=r"target\.url") as caught:
         await client.jobs.create("bad", every="1h", url="ftp://shop.test")
     assert [one.field for one in caught.value.errors] == ["target.url"]
@@ -70,7 +70,7 @@ async def test_a_job_is_triggered_and_its_execution_read(api: Api, client: Async
     assert [one.id async for one in client.executions.list(job="report")] == [asked.id]
 
 
-async def test_monitors(client: AsyncClient) -> None:
+async def test_a_monitor_is_created_and_takes_reports(client: AsyncClient) -> None:
     await client.monitors.create("import", every="1h")
     await client.monitors.put("import", cron="0 2 * * *")
     changed = (await client.monitors.update("import", grace="10m", timezone="Asia/Tokyo")).data
@@ -82,7 +82,7 @@ async def test_monitors(client: AsyncClient) -> None:
     assert [one.name async for one in client.monitors.list(health="down")] == ["import"]
 
 
-async def test_a_list_goes_on_after_a_page(
+async def test_a_list_follows_its_pages(
     client: AsyncClient, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("tocsin.client._async.transport.PAGE", 2)
@@ -92,7 +92,9 @@ async def test_a_list_goes_on_after_a_page(
     assert len([one async for one in client.jobs.list(limit=3)]) == 3
 
 
-async def test_what_got_no_answer_is_done_once(api: Api, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_request_with_a_lost_response_takes_effect_once(
+    api: Api, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("tocsin.client._async.transport._backoff", lambda _: 0.0)
     asked = []
 
@@ -115,7 +117,7 @@ async def test_what_got_no_answer_is_done_once(api: Api, monkeypatch: pytest.Mon
     assert [one["id"] for one in (await api.ask("GET", "/api/v1/jobs")).json()["items"]] == [job.id]
 
 
-async def test_nobody_there(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_refused_connection_raises_unreachable(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("tocsin.client._async.transport._backoff", lambda _: 0.0)
 
     def refuse(request: httpx.Request) -> httpx.Response:
@@ -140,7 +142,7 @@ class Bridge(httpx.BaseTransport):
         return httpx.Response(answer.status_code, content=answer.content)
 
 
-async def test_the_same_without_asyncio(api: Api) -> None:
+async def test_the_synchronous_client_reaches_the_same_api(api: Api) -> None:
     def work(transport: Bridge) -> None:
         with httpx.Client(transport=transport) as http:
             client = Client("http://tocsin.test", key="tcs_x", http=http)
@@ -152,14 +154,14 @@ async def test_the_same_without_asyncio(api: Api) -> None:
     await asyncio.to_thread(work, Bridge(api))
 
 
-def test_the_server_has_the_names_of_the_client() -> None:
+def test_the_names_of_the_client_are_exported_by_the_server_package() -> None:
     for name in tocsin.client.__all__:
         assert getattr(tocsin, name).__name__ == name
     with pytest.raises(AttributeError, match="nonsense"):
         _ = tocsin.nonsense
 
 
-async def test_values_of_python_are_taken_wherever_they_stand(client: AsyncClient) -> None:
+async def test_python_values_are_accepted_in_any_field(client: AsyncClient) -> None:
     job = await client.jobs.create(
         "export",
         cron="0 2 * * *",
@@ -184,7 +186,7 @@ async def test_values_of_python_are_taken_wherever_they_stand(client: AsyncClien
     assert (await client.executions.wait(asked.id)).state == "cancelled"
 
 
-def test_server_key_and_namespace_are_found_as_commands_find_them(
+def test_server_key_and_namespace_are_resolved_as_in_the_cli(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     def echo(request: httpx.Request) -> httpx.Response:
@@ -231,7 +233,9 @@ def answered(*answers: httpx.Response | Exception) -> Iterator[tuple[Client, lis
         (httpx.Response(301, headers={"location": "https://tocsin.test"}), "redirects to https"),
     ],
 )
-def test_another_server_at_the_address(answer: httpx.Response, told: str) -> None:
+def test_a_response_of_another_program_raises_unreachable(
+    answer: httpx.Response, told: str
+) -> None:
     with answered(answer, answer) as (client, _):
         with pytest.raises(Unreachable, match=told):
             client.jobs.get("x")
@@ -239,14 +243,14 @@ def test_another_server_at_the_address(answer: httpx.Response, told: str) -> Non
             next(client.events())
 
 
-def test_only_what_is_safe_is_repeated() -> None:
+def test_only_safe_requests_are_retried() -> None:
     with answered(httpx.ReadError(""), httpx.Response(404)) as (client, _):
         client.jobs.delete("gone-with-the-first-try")
     with answered(httpx.ReadTimeout("")) as (client, _), pytest.raises(Unreachable, match="Time"):
         client.monitors.report("import", "failed")
 
 
-def test_events_go_on_after_the_last_one() -> None:
+def test_an_event_stream_resumes_after_its_last_event() -> None:
     def stream(number: int) -> httpx.Response:
         text = f"id: {number}\nevent: job.created\ndata: {{}}\n\n"
         return httpx.Response(200, text=text, headers={"content-type": "text/event-stream"})

@@ -126,7 +126,7 @@ server.run([listener])
 """
 
 
-def test_in_a_lifespan_it_calls_the_program_s_address_and_takes_nothing_over(database: str) -> None:
+def test_a_node_in_a_lifespan_calls_the_application_without_taking_it_over(database: str) -> None:
     warnings = ["-Werror", "-Wignore:The opentelemetry._logs module"]  # FastAPI imports it.
     command = [sys.executable, *warnings, "-c", PROGRAM, database]
     ended = subprocess.run(command, capture_output=True, text=True, timeout=120, check=False)
@@ -156,7 +156,7 @@ async def test_a_node_that_cannot_start_says_why(database: str, tmp_path: Path) 
         await Node(database=database).__aenter__()
 
 
-def test_mistakes_in_a_declaration_are_told_where_it_stands(database: str) -> None:
+def test_an_invalid_declaration_raises_at_once(database: str) -> None:
     with pytest.raises(ValueError, match="not a valid job name"):
         scheduled("Not a name", every="1d")(run)
     with pytest.raises(TypeError, match="missing schedule"):

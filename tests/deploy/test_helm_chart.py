@@ -266,7 +266,7 @@ def test_a_release_may_have_any_name() -> None:
         ({"replicas": "five"}, "/replicas"),
     ],
 )
-def test_values_that_cannot_work_are_refused_by_name(values: Values, said: str) -> None:
+def test_invalid_values_are_rejected_by_name(values: Values, said: str) -> None:
     ended = helm("template", "tocsin", str(CHART), values=LEAST | values)
     assert ended.returncode != 0
     assert ended.stdout == ""

@@ -1,4 +1,4 @@
-"""Pictures of the documentation lose bytes, and no pixel."""
+"""Compression of the manual's pictures is lossless."""
 
 import random
 import struct
@@ -46,7 +46,7 @@ def picture(width: int, lines: list[bytes], *, kind: int, filters: list[int]) ->
 
 @pytest.mark.parametrize("kind", [2, 6])
 @pytest.mark.parametrize("chosen", range(5))
-def test_every_pixel_stays_as_it_was(kind: int, chosen: int) -> None:
+def test_compression_preserves_every_pixel(kind: int, chosen: int) -> None:
     chance = random.Random(chosen)
     width = 60
     # Few different lines, as on a page.

@@ -1,4 +1,4 @@
-"""What a package index shows of the packages, as their build backend says it."""
+"""The package metadata that the build backend produces."""
 
 import json
 import re
@@ -66,7 +66,7 @@ def test_code_in_the_readme_stays_as_it_is(project: Path) -> None:
     assert text == f"{code}\n`x[0](y)` and a page\n"
 
 
-def test_the_package_of_the_client_stands_alone() -> None:
+def test_the_client_package_is_independent_of_the_server() -> None:
     client = described(ROOT / "client")
     assert not [link for link in LINKS.findall(client["readme"]["text"]) if "://" not in link]
     server = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]

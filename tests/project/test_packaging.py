@@ -1,4 +1,4 @@
-"""What people install, where no Node.js is new enough: the archives, and the repository by URL."""
+"""Installation from the archives and from the repository, without a recent Node.js."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Laws of taking back what was planned by a clock that was ahead."""
+"""Properties of the repair of timers after the clock was ahead."""
 
 from dataclasses import replace
 
@@ -23,7 +23,7 @@ schedules = st.integers(1, 600).map(lambda minutes: every(minutes * MINUTE)) | s
     passed=st.integers(0, DAY),
     edited=st.booleans(),
 )
-def test_each_fire_time_to_come_was_called_for_or_will_be(
+def test_no_future_fire_time_is_lost_in_a_rewind(
     schedule: object, policy: MisfirePolicy, ahead: int, passed: int, edited: bool
 ) -> None:
     of = job("one", schedule=schedule, misfire=Misfire(policy=policy))  # type: ignore[arg-type]

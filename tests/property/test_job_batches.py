@@ -1,4 +1,4 @@
-"""A job of a batch is what it would be alone, and is refused for the same reasons."""
+"""A job is parsed and rejected in a batch as it is alone."""
 
 from typing import Any
 
@@ -161,14 +161,14 @@ def in_bulk(reader: BulkJobParser, data: object) -> NewJob | tuple[FieldProblem,
 
 @given(some=st.lists(jobs | st.sampled_from([None, [], "x", {}]), min_size=1, max_size=8))
 @examples(300)
-def test_a_batch_says_what_each_job_alone_says(some: list[Any]) -> None:
+def test_a_batch_gives_the_same_results_as_single_jobs(some: list[Any]) -> None:
     reader = BulkJobParser(defaults=DEFAULTS, now=NOW, namespace="default", new_id=lambda: "id")
     # Twice, so that everything that can be known is known by then.
     for data in [*some, *some]:
         assert repr(in_bulk(reader, data)) == repr(alone(data))
 
 
-def test_what_jobs_share_is_looked_at_once(monkeypatch: Any) -> None:
+def test_shared_fields_are_parsed_once(monkeypatch: Any) -> None:
     looked_at = 0
 
     def counted(*args: Any, **options: Any) -> Any:

@@ -1,4 +1,4 @@
-"""The laws of planning, over random schedules, policies, outages and repeated plans."""
+"""Properties of planning, over random schedules, policies, outages and repeated plans."""
 
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
@@ -270,7 +270,7 @@ def test_a_plan_leaves_off_at_the_first_fire_time_that_it_did_not_plan(outage: O
 
 @given(outages(overlap=None))
 @examples(60)
-def test_few_plans_are_enough(outage: Outage) -> None:
+def test_a_backlog_takes_a_bounded_number_of_plans(outage: Outage) -> None:
     """At least half of what a plan looks at is done with, because `all` holds back 500 at most."""
     assert len(plan_all(outage)) <= len(outage.fires()) / (MAX_FIRES_PER_PLAN / 2) + 1
 
@@ -280,7 +280,7 @@ def test_few_plans_are_enough(outage: Outage) -> None:
 
 @given(outages())
 @examples(80)
-def test_within_the_grace_all_run(outage: Outage) -> None:
+def test_all_fires_within_the_grace_run(outage: Outage) -> None:
     missed = set(outage.missed())
     runs = set(runs_of(plan_all(outage)))
     assert [one for one in outage.fires() if one not in missed and one not in runs] == []
@@ -288,7 +288,7 @@ def test_within_the_grace_all_run(outage: Outage) -> None:
 
 @given(outages())
 @examples(120)
-def test_of_the_missed_the_newest_run_as_many_as_the_policy_says(outage: Outage) -> None:
+def test_the_newest_missed_fires_run_up_to_the_policy_limit(outage: Outage) -> None:
     missed = outage.missed()
     misfire = outage.job.spec.misfire
     wanted = {
@@ -304,7 +304,7 @@ def test_of_the_missed_the_newest_run_as_many_as_the_policy_says(outage: Outage)
 
 @given(outages())
 @examples(60)
-def test_what_is_skipped_was_missed_and_says_so(outage: Outage) -> None:
+def test_skipped_fires_are_marked_as_missed(outage: Outage) -> None:
     missed = set(outage.missed())
     for row in rows_of(plan_all(outage)):
         if row.state is State.SKIPPED:
@@ -353,7 +353,7 @@ def test_replace_runs_one_per_plan_and_replaces_only_where_something_is_live(
 
 @given(outages(overlap=Overlap.REPLACE))
 @examples(60)
-def test_replace_lets_the_newest_of_those_that_would_run_run(outage: Outage) -> None:
+def test_replace_runs_the_newest_eligible_fire(outage: Outage) -> None:
     for plan in plan_all(outage):
         skipped = [row for row in plan.executions if row.reason is Reason.REPLACED]
         for live in (row for row in plan.executions if row.live):
@@ -365,7 +365,7 @@ def test_replace_lets_the_newest_of_those_that_would_run_run(outage: Outage) -> 
 
 @given(outages(overlap=None), st.integers(0, 30))
 @examples(80)
-def test_room_bounds_the_claims_and_the_oldest_have_it(outage: Outage, room: int) -> None:
+def test_capacity_limits_claims_to_the_oldest_fires(outage: Outage, room: int) -> None:
     for plan in plan_all(outage, room=room):
         free = [row for row in plan.executions if row.live and not row.queued]
         claimed = [row for row in free if row.state is State.CLAIMED]
@@ -375,7 +375,7 @@ def test_room_bounds_the_claims_and_the_oldest_have_it(outage: Outage, room: int
 
 @given(outages(overlap=None), st.integers(0, 30))
 @examples(60)
-def test_room_changes_who_takes_a_fire_and_nothing_else(outage: Outage, room: int) -> None:
+def test_capacity_changes_only_who_claims_a_fire(outage: Outage, room: int) -> None:
     def without_claims(plans: list[FirePlan]) -> list[Execution]:
         return [
             replace(row, state=State.PENDING, owner=None) if row.live else row
@@ -393,7 +393,7 @@ def test_room_changes_who_takes_a_fire_and_nothing_else(outage: Outage, room: in
     st.builds(LiveCounts, running=st.integers(0, 1), queued=st.integers(0, 1)),
 )
 @examples(200)
-def test_the_short_way_comes_to_the_same(
+def test_the_fast_path_gives_the_same_plan(
     outage: Outage, late: Millis, ahead: Millis, room: int, live: LiveCounts
 ) -> None:
     now = outage.timer.due_at + late
@@ -406,7 +406,7 @@ def test_the_short_way_comes_to_the_same(
     "kind", [At(instant=NOW), Every(interval=MINUTE, anchor=NOW), Cron(expression="* * * * *")]
 )
 @pytest.mark.parametrize("late", [-980, 0, 4_999])
-def test_a_fire_that_is_on_time_goes_the_short_way(kind: ScheduleKind, late: Millis) -> None:
+def test_a_punctual_fire_takes_the_fast_path(kind: ScheduleKind, late: Millis) -> None:
     of = job("a", Schedule(kind=kind))
     timer = first_timer(of.id, of.spec, NOW - 1)
     assert timer is not None

@@ -1,4 +1,4 @@
-"""Secrets in answers are hidden, however quickly most answers are seen to hold none."""
+"""The shortcuts in the scan for secret values do not change its result."""
 
 import html
 import json
@@ -55,14 +55,14 @@ def answers(draw: st.DrawFn) -> tuple[tuple[str, ...], str]:
 
 
 @given(st.from_regex(_TOKEN, fullmatch=True))
-def test_a_token_is_the_same_however_it_is_escaped(token: str) -> None:
+def test_escaping_does_not_change_a_token(token: str) -> None:
     assert _escaped_forms(token) == {token}
 
 
 @given(answers(), st.booleans())
 @example((("pass word",), "pass+word"), False)
 @example((("sesame",), "\u017fe\u017fame"), False)
-def test_a_quick_look_hides_what_a_close_one_does(
+def test_the_fast_scan_masks_the_same_as_the_full_scan(
     answer: tuple[tuple[str, ...], str], truncated: bool
 ) -> None:
     secrets, text = answer

@@ -1,4 +1,4 @@
-"""Who opens connections without end, or asks without end what everybody may ask: real sockets."""
+"""Limits on connections and unauthenticated requests, on real sockets."""
 
 import asyncio
 import contextlib
@@ -113,7 +113,7 @@ async def test_one_address_gets_half_of_the_connections(serve: Serve) -> None:
 
 
 @pytest.mark.needs("linux")
-async def test_no_more_are_taken_than_may_be_open(serve: Serve) -> None:
+async def test_connections_beyond_the_limit_are_not_accepted(serve: Serve) -> None:
     door = await serve(trusted=("127.0.0.3", "10.0.0.0/8"))
     for _ in range(MOST):
         assert await door.is_answered("127.0.0.3"), "a proxy comes on behalf of many"
@@ -149,7 +149,7 @@ async def test_a_stalled_handshake_counts_as_a_connection_until_it_times_out(
 
 
 @pytest.mark.needs("linux")
-def test_calls_leave_while_a_stranger_takes_all_connections_that_there_are(
+def test_calls_continue_while_clients_hold_all_connections(
     node: NodeFactory, receiver: Receiver
 ) -> None:
     files = 150
@@ -170,7 +170,7 @@ def test_calls_leave_while_a_stranger_takes_all_connections_that_there_are(
         wait_until(lambda: any(made.events("connections.full")), "the log tells it")
 
 
-def test_whoever_asks_whether_a_node_is_ready_makes_it_write_seldom(node: NodeFactory) -> None:
+def test_frequent_readiness_checks_cause_few_writes(node: NodeFactory) -> None:
     made = node(env={"TOCSIN_LEASE_TTL": "60s"}).start()
 
     def writes() -> int:
@@ -186,7 +186,7 @@ def test_whoever_asks_whether_a_node_is_ready_makes_it_write_seldom(node: NodeFa
     assert writes() - before <= took / CACHE_TTL + 1
 
 
-def test_a_process_may_open_as_many_files_as_its_user_lets_it() -> None:
+def test_the_open_file_limit_is_raised_to_the_hard_limit() -> None:
     asked = (
         "import resource; from tocsin.node.open_files import raise_open_file_limit;"
         "print(raise_open_file_limit(), *resource.getrlimit(resource.RLIMIT_NOFILE))"

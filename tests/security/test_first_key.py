@@ -1,4 +1,4 @@
-"""Real processes on empty databases: the first key, who is told of it, and where it must not be."""
+"""How real nodes create, show and protect the first API key."""
 
 import contextlib
 import json
@@ -60,7 +60,7 @@ def tocsin(home: Path, *args: str, **env: str) -> subprocess.CompletedProcess[st
     return run_tocsin(*args, env=env, cwd=home, stderr=subprocess.PIPE)
 
 
-def test_the_first_start_tells_the_key_once_and_keeps_it_for_its_user_alone(
+def test_the_first_key_is_printed_once_and_saved_privately(
     node: Callable[..., Plain], tmp_path: Path
 ) -> None:
     log_file = tmp_path / "tocsin.log"
@@ -88,7 +88,7 @@ def test_the_first_start_tells_the_key_once_and_keeps_it_for_its_user_alone(
     assert ask(one, secret).status_code == 200
 
 
-def test_where_the_log_is_json_no_key_is_told_and_none_made(
+def test_no_key_is_created_or_printed_with_json_logs(
     node: Callable[..., Tocsin], tmp_path: Path
 ) -> None:
     one = node(env={"TOCSIN_BOOTSTRAP_KEY": ""}).start()
@@ -112,7 +112,7 @@ def test_where_the_log_is_json_no_key_is_told_and_none_made(
     assert audit.status_code == 403
 
 
-def test_a_key_can_be_given_and_is_taken_where_there_is_none_yet(
+def test_a_supplied_key_is_used_only_if_none_exists(
     node: Callable[..., Tocsin],
 ) -> None:
     one = node(env={"TOCSIN_BOOTSTRAP_KEY": ""}).start()
@@ -157,7 +157,7 @@ def test_nodes_that_start_at_once_make_one_key(tmp_path: Path) -> None:
             one.close()
 
 
-def test_none_of_several_processes_answers_before_there_is_a_key(
+def test_no_process_responds_before_a_key_exists(
     node: Callable[..., Tocsin],
 ) -> None:
     several = node(options=("--processes", "3")).start()
@@ -173,7 +173,7 @@ def test_commands_on_the_same_machine_find_the_first_key(
     assert "first-admin" in found.stdout, found.stderr
 
 
-def test_the_demo_is_there_for_the_command_line(node: Callable[..., Plain], tmp_path: Path) -> None:
+def test_the_cli_can_access_the_demo(node: Callable[..., Plain], tmp_path: Path) -> None:
     one = node(Plain, env={"TOCSIN_BOOTSTRAP_KEY": ""}, options=["--demo"]).start()
     server = f"http://127.0.0.1:{one.port}"
     listed = tocsin(tmp_path, "jobs", "list", TOCSIN_SERVER=server)
@@ -191,7 +191,7 @@ def test_the_demo_is_there_for_the_command_line(node: Callable[..., Plain], tmp_
     )
 
 
-def test_the_command_line_signs_in_makes_keys_and_is_told_what_it_lacks(
+def test_the_cli_signs_in_creates_keys_and_reports_missing_permissions(
     node: Callable[..., Tocsin],
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
@@ -241,7 +241,7 @@ def test_the_command_line_signs_in_makes_keys_and_is_told_what_it_lacks(
     assert tocsin("whoami", **server).returncode == 6
 
 
-def test_without_keys_it_starts_on_loopback_addresses_only_and_says_so(
+def test_a_node_without_authentication_starts_only_on_loopback_and_warns(
     node: Callable[..., Tocsin],
 ) -> None:
     for host in ("0.0.0.0", "::", "192.0.2.1", "example.com"):
@@ -253,7 +253,7 @@ def test_without_keys_it_starts_on_loopback_addresses_only_and_says_so(
     assert list(one.events("auth.off"))
 
 
-def test_where_a_request_comes_from_is_told_by_trusted_proxies_only(
+def test_only_trusted_proxies_set_the_client_address(
     node: Callable[..., Tocsin],
 ) -> None:
     forged = {"X-Forwarded-For": "203.0.113.9", "X-Forwarded-Proto": "https"}
@@ -273,7 +273,7 @@ def test_where_a_request_comes_from_is_told_by_trusted_proxies_only(
         one.terminate()
 
 
-def test_headers_without_end_are_not_read(node: Callable[..., Tocsin]) -> None:
+def test_oversized_headers_are_rejected(node: Callable[..., Tocsin]) -> None:
     one = node().start()
     with socket.create_connection(("127.0.0.1", one.port), timeout=30) as connection:
         connection.sendall(b"GET /healthz HTTP/1.1\r\nHost: x\r\nX-Long: ")

@@ -31,7 +31,7 @@ def client(node: Tocsin, **headers: str) -> httpx.Client:
     )
 
 
-def test_what_is_revoked_on_one_node_ends_on_the_other(nodes: list[Tocsin]) -> None:
+def test_a_key_revoked_on_one_node_is_rejected_by_the_other(nodes: list[Tocsin]) -> None:
     one, other = nodes
     made = one.post("/keys", {"name": "ci", "role": "editor"})
     with (

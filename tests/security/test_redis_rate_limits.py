@@ -28,7 +28,7 @@ def redis() -> Iterator[RedisServer]:
     made.close()
 
 
-def test_limits_and_events_are_shared_and_its_death_stops_no_fire(
+def test_redis_shares_limits_and_events_and_its_failure_stops_no_fire(
     cluster: ClusterFactory, receiver: Receiver, redis: RedisServer
 ) -> None:
     env = {"TOCSIN_REDIS": redis.url, "TOCSIN_RATE_LIMIT": "6/day", "TOCSIN_SECRET_KEY": KEY}

@@ -1,4 +1,4 @@
-"""Secrets hunted in every output of the system, and used where they belong."""
+"""Secrets reach calls and no output of a real node, and the master key protects them."""
 
 import base64
 import json
@@ -171,7 +171,7 @@ def test_secrets_are_in_the_calls_and_in_no_output(
 
 @pytest.mark.exhaustive
 @pytest.mark.needs("redis")
-def test_on_postgresql_with_redis_they_are_nowhere_either(
+def test_secrets_do_not_leak_on_postgresql_with_redis(
     cluster: ClusterFactory, target: Listener
 ) -> None:
     """A dump of the database, what the nodes tell each other, and what Redis keeps."""
@@ -272,9 +272,7 @@ def test_signed_calls_are_verified_by_the_official_library(
     assert seen.headers["webhook-signature"].count("v1,") == 1
 
 
-def test_a_trial_in_a_namespace_that_has_nothing_yet_is_signed_too(
-    node: NodeFactory, target: Listener
-) -> None:
+def test_a_trial_in_an_empty_namespace_is_signed(node: NodeFactory, target: Listener) -> None:
     tocsin = node(env=ENV).start()
     tried = tocsin.client.post(
         "/api/v1/jobs:try?namespace=fresh",
@@ -337,7 +335,7 @@ def test_the_master_key_can_be_changed(node: NodeFactory, target: Listener) -> N
 
 
 @pytest.mark.parametrize("variable", ["TOCSIN_SECRET_KEY", "TOCSIN_SECRET_KEY_FILE"])
-def test_a_master_key_that_is_none_stops_the_start(
+def test_an_invalid_master_key_stops_the_start(
     node: NodeFactory, tmp_path: Path, variable: str
 ) -> None:
     value = "hunted-no-key"

@@ -1,4 +1,4 @@
-"""The port, part 11: keys, sessions, the audit log, and what keeps namespaces apart."""
+"""Keys, sessions, the audit log, and the isolation of namespaces."""
 
 import asyncio
 from dataclasses import replace

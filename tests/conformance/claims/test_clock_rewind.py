@@ -1,4 +1,4 @@
-"""The port: undoing plans that were made while the clock was ahead."""
+"""Undoing plans that were made while the clock was ahead."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""The port, part 6: claiming due fires and due retries."""
+"""Claiming due fires and retries."""
 
 import asyncio
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""The port, part 7: how much a claim takes, and when the next one should come."""
+"""How much a claim takes, and when the next claim is due."""
 
 from typing import Any
 

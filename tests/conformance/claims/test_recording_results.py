@@ -1,4 +1,4 @@
-"""The port, part 8: recording what came of executions."""
+"""Recording the results of executions."""
 
 from dataclasses import replace
 from typing import Any

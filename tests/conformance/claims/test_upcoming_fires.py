@@ -1,4 +1,4 @@
-"""The port: fires that are due soon, read without claiming them."""
+"""Reading the fires that are due soon, without claiming them."""
 
 from typing import Any
 

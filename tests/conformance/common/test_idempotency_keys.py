@@ -1,4 +1,4 @@
-"""The port, part 5: requests that carry an idempotency key."""
+"""Requests with an idempotency key."""
 
 import asyncio
 from dataclasses import replace

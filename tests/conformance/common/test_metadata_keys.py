@@ -1,4 +1,4 @@
-"""The port: facts about the store as a whole."""
+"""Store-wide metadata."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""The port, part 3: reading and listing executions."""
+"""Reading, listing and cancelling executions."""
 
 from dataclasses import replace
 from typing import Any

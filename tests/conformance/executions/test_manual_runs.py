@@ -1,4 +1,4 @@
-"""The port, part 4: executions that a person asked for, and overlap at the trigger."""
+"""Triggered executions, and the overlap policy at the trigger."""
 
 from typing import Any
 

@@ -1,4 +1,4 @@
-"""The port, part 1: creating, reading and changing jobs."""
+"""Creating, reading and editing jobs."""
 
 import asyncio
 from dataclasses import replace

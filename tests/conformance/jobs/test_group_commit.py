@@ -1,4 +1,4 @@
-"""The port, part 6: new jobs of several callers at once."""
+"""Creating the jobs of several callers in one commit."""
 
 from dataclasses import replace
 

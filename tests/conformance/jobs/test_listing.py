@@ -1,4 +1,4 @@
-"""The port, part 2: lists of jobs, with their filters, sorts and pages."""
+"""Job lists: filters, sorting and pagination."""
 
 from collections.abc import Sequence
 

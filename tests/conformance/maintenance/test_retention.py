@@ -1,4 +1,4 @@
-"""The port, part 10: retention, statistics, and the store as such."""
+"""Deletion of expired history."""
 
 from typing import Any
 

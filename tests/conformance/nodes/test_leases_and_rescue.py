@@ -1,4 +1,4 @@
-"""The port, part 9: nodes and their leases, rescue, and what a node owns."""
+"""Node leases, ownership of claims, and the rescue of orphaned executions."""
 
 import asyncio
 from dataclasses import replace

@@ -1,4 +1,4 @@
-"""Pools limit claims across jobs and nodes, and report long waits."""
+"""Pools limit claims across jobs and nodes."""
 
 import asyncio
 

@@ -1,4 +1,4 @@
-"""Pools are paused, held back and purged, and their waiting executions expire or are replaced."""
+"""Executions that wait for a pool expire, or are purged or replaced."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The port: secrets."""
+"""Storing secrets, and finding their users."""
 
 import asyncio
 from collections import Counter

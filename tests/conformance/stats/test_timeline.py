@@ -1,4 +1,4 @@
-"""The port, part 10: what a timeline is drawn from."""
+"""The queries behind the timeline."""
 
 from dataclasses import replace
 

@@ -1,4 +1,4 @@
-"""Secrets in calls: filled in, masked, and taken nowhere else."""
+"""Secrets are inserted into calls, and sent to no other origin."""
 
 import base64
 import html

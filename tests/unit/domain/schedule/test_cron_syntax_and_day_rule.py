@@ -1,4 +1,4 @@
-"""Cron expressions: what is accepted, what they match, and what clock changes do to them."""
+"""Which cron expressions are accepted, and which times they match."""
 
 from itertools import pairwise
 
