@@ -3,13 +3,15 @@
 from collections.abc import Sequence
 from typing import Any
 
-from tests.support.build import NOW, execution
+from tests.support.build import DAY, NOW, execution, timer
 from tests.support.drive import add, change
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.store.port import Store
 from tocsin.store.sql.common.base import StoreBase
+
+FAR = NOW + 3_650 * DAY
 
 
 async def sql(store: Store, statement: str) -> Sequence[object]:
@@ -32,3 +34,18 @@ async def history(store: Store, of: Job, *rows: Execution) -> None:
     """Put ended executions into the store as they are."""
     await add(store, of)
     await change(store, of, closing=rows)
+
+
+async def history_at(store: Store, of: Job, *fire_times: Millis, **fields: Any) -> list[Execution]:
+    """Put ended executions with these fire times into the store."""
+    rows = [
+        execution(
+            of,
+            due,
+            **{"state": State.SUCCEEDED, "available_at": None, "finished_at": due, **fields},
+        )
+        for due in fire_times
+    ]
+    await add(store, of)
+    await change(store, of, closing=rows, timer=timer(of, after=max(fire_times, default=NOW)))
+    return rows

@@ -9,6 +9,7 @@ from tests.api.harness import serving
 from tests.support.stores import make_store
 
 RUNNERS = "/api/v1/runners"
+RUNNING = ("claimed", None, [])
 
 
 class FakeRunner:

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS
-from tests.api.runners.commands import RUNNERS, lab, quick
+from tests.api.runners.commands import RUNNERS, RUNNING, lab, quick
 from tocsin.domain.executions.output import MAX_APPEND
 from tocsin.domain.instant import MINUTE, SECOND
 
@@ -202,3 +202,53 @@ async def test_a_run_stops_waiting_for_a_host_that_is_drained(quick):
     await quick.advance(MINUTE)
     assert await quick.outcome(execution) == ("succeeded", None, [None])
     assert await quick.troubles() == []
+
+
+async def test_all_runners_run_once_each_and_a_retry_repeats_only_the_failures(lab):
+    a, b = await lab.runner("a"), await lab.runner("b")
+    await lab.job({"all_runners": True}, retry={"on": ["exit"]})
+    execution = await lab.trigger()
+    run = await a.start()
+    late = await lab.runner("late", ["db"])
+    assert (await late.poll(), await b.start()) == ([], run)
+    await lab.api.ask("DELETE", f"{RUNNERS}/late", status=204)
+    for runner, offset, data in ((a, 0, b"1\n2\n"), (b, 5, b"x"), (a, 2, b"2\n3\n")):
+        await runner.output(run, offset, data)
+    assert await lab.output(execution) == "a | 1\na | 2\nb | [5 bytes omitted]\nb | x\na | 3\n"
+    await lab.advance(50 * SECOND)
+    await a.send(run, "heartbeat")
+    await lab.advance(10 * SECOND)
+    ((_, error),) = await lab.troubles()
+    assert "no heartbeat for 1m from b;" in error
+    await a.send(run, "result", exit_code=0)
+    assert await lab.outcome(execution) == RUNNING
+    await b.send(run, "result", exit_code=2)
+    (attempt,) = (await lab.get(execution))["attempts"]
+    assert attempt["error"] == "failed on 1 of 2 runners (b: exit status 2 (expected 0))"
+    succeeded = {"host": "h", "status": "succeeded", "exit_code": 0}
+    assert attempt["details"]["runners"]["a"] == succeeded
+    await lab.retry()
+    assert await a.poll() == []
+    await b.send(await b.start(), "result", exit_code=0)
+    assert await lab.outcome(execution) == ("succeeded", None, ["exit", None])
+
+
+async def test_all_runners_fails_if_one_never_takes_the_command(quick):
+    a, offline = await quick.runner("a"), await quick.runner("offline")
+    await quick.job({"all_runners": True})
+    execution = await quick.trigger()
+    run = await a.start()
+    await a.send(run, "result", exit_code=0)
+    await quick.advance(5 * MINUTE)
+    await offline.send(run, "take", 409)
+    await a.poll()
+    assert await quick.outcome(execution) == ("failed", None, ["not_started"])
+    assert "offline: did not take it within 5m" in (await quick.troubles())[0][1]
+
+
+async def test_all_runners_starts_nothing_beyond_its_limit(quick):
+    runners = [await quick.runner(f"db-{n}") for n in range(101)]
+    await quick.job({"all_runners": True})
+    execution = await quick.trigger()
+    await runners[0].send(f"{execution}.1", "take", 409)
+    assert "101 runners match" in (await quick.get(execution))["error"]

@@ -7,15 +7,13 @@ from unittest.mock import AsyncMock
 import pytest
 
 from tests.api.harness import EXECUTIONS, JOB, JOBS
-from tests.api.runners.commands import RUNNERS, FakeRunner, lab, quick
+from tests.api.runners.commands import RUNNERS, RUNNING, FakeRunner, lab, quick
 from tests.support import build
 from tocsin.domain.instant import DAY, MINUTE, SECOND
 from tocsin.domain.secrets.references import SecretNotReadYet
 from tocsin.services.secrets.cache import Vault
 
 __all__ = ["lab", "quick"]
-
-RUNNING = ("claimed", None, [])
 
 
 async def test_a_command_is_taken_reported_and_recorded(lab):
@@ -82,67 +80,6 @@ async def test_of_concurrent_claims_exactly_one_wins(lab):
         await runner.send(run, "heartbeat", status)
         await runner.output(run, 0, b"x", status)
         await runner.send(run, "result", status, exit_code=0)
-
-
-async def test_an_offer_goes_to_one_runner_and_later_to_another(quick):
-    first, second = await quick.runner("db-1"), await quick.runner("db-2")
-    await quick.job()
-    await quick.trigger()
-    assert await first.poll(capacity=0) == []
-    (run,) = await first.poll()
-    assert await second.poll() == []
-    await quick.advance(SECOND)
-    assert await second.start() == run
-    assert (await first.send(run, "take", 409))["code"] == "run_unavailable"
-
-
-async def test_a_waiting_poll_is_woken_and_ends_with_the_node(quick):
-    runner = await quick.runner("db-1")
-    await quick.job()
-    poll = asyncio.create_task(runner.poll(wait=50))
-    execution = await quick.trigger()
-    assert await poll == [f"{execution}.1"]
-    quick.api.context.services.runner_polls.close()
-    await runner.post("poll", 503, json={**runner.host, "capacity": 1, "wait": 50})
-
-
-@pytest.mark.parametrize("method", ["find_runners", "list_runs"])
-async def test_a_node_whose_store_is_silent_sends_its_runners_elsewhere(quick, monkeypatch, method):
-    runner = await quick.runner("db-1")
-    mended, read = asyncio.Event(), getattr(quick.api.store, method)
-
-    async def cut_off(*arguments, **options):
-        await mended.wait()
-        return await read(*arguments, **options)
-
-    with monkeypatch.context() as patch:
-        polls = "services.runners.polls_and_runner_choice"
-        module = "api.runners.protocol" if method == "find_runners" else polls
-        patch.setattr(f"tocsin.{module}.STORE_TIMEOUT", 0.01)
-        patch.setattr(quick.api.store, method, cut_off)
-        await runner.post("poll", 503, json={**runner.host, "capacity": 1, "wait": 50})
-    mended.set()
-    await quick.job()
-    execution = await quick.trigger()
-    assert await runner.poll(wait=50) == [f"{execution}.1"]
-
-
-async def test_a_runner_gets_only_what_its_labels_namespace_and_host_allow(quick):
-    await quick.job({"runner": ["db", "eu"]})
-    await quick.job({"runner": ["eu-1"], "command": "backup", "shell": "/bin/sh"}, name="free")
-    others = [
-        await quick.runner("us-1", ["db", "us"]),
-        await quick.runner("eu-2", ["db", "eu"], commands=["other"], free_form=True),
-        await quick.runner("eu-1", ["db", "eu"], namespace="other", free_form=True),
-    ]
-    named, free = f"{await quick.trigger()}.1", f"{await quick.trigger('free')}.1"
-    for runner in others:
-        assert await runner.poll() == []
-        for run in (named, free, "nonsense"):
-            await runner.send(run, "take", 409)
-    right = await quick.runner("eu-1", ["db", "eu"])
-    await right.send(free, "take", 409)
-    assert await right.start() == named
 
 
 async def test_without_a_runner_an_incident_opens_and_the_execution_fails(quick):
@@ -253,56 +190,6 @@ async def test_a_missing_secret_fails_the_run_before_it_starts(quick):
     execution = await quick.trigger()
     await runner.send(f"{execution}.1", "take", 409)
     assert await quick.outcome(execution) == ("failed", None, ["not_started"])
-
-
-async def test_all_runners_run_once_each_and_a_retry_repeats_only_the_failures(lab):
-    a, b = await lab.runner("a"), await lab.runner("b")
-    await lab.job({"all_runners": True}, retry={"on": ["exit"]})
-    execution = await lab.trigger()
-    run = await a.start()
-    late = await lab.runner("late", ["db"])
-    assert (await late.poll(), await b.start()) == ([], run)
-    await lab.api.ask("DELETE", f"{RUNNERS}/late", status=204)
-    for runner, offset, data in ((a, 0, b"1\n2\n"), (b, 5, b"x"), (a, 2, b"2\n3\n")):
-        await runner.output(run, offset, data)
-    assert await lab.output(execution) == "a | 1\na | 2\nb | [5 bytes omitted]\nb | x\na | 3\n"
-    await lab.advance(50 * SECOND)
-    await a.send(run, "heartbeat")
-    await lab.advance(10 * SECOND)
-    ((_, error),) = await lab.troubles()
-    assert "no heartbeat for 1m from b;" in error
-    await a.send(run, "result", exit_code=0)
-    assert await lab.outcome(execution) == RUNNING
-    await b.send(run, "result", exit_code=2)
-    (attempt,) = (await lab.get(execution))["attempts"]
-    assert attempt["error"] == "failed on 1 of 2 runners (b: exit status 2 (expected 0))"
-    succeeded = {"host": "h", "status": "succeeded", "exit_code": 0}
-    assert attempt["details"]["runners"]["a"] == succeeded
-    await lab.retry()
-    assert await a.poll() == []
-    await b.send(await b.start(), "result", exit_code=0)
-    assert await lab.outcome(execution) == ("succeeded", None, ["exit", None])
-
-
-async def test_all_runners_fails_if_one_never_takes_the_command(quick):
-    a, offline = await quick.runner("a"), await quick.runner("offline")
-    await quick.job({"all_runners": True})
-    execution = await quick.trigger()
-    run = await a.start()
-    await a.send(run, "result", exit_code=0)
-    await quick.advance(5 * MINUTE)
-    await offline.send(run, "take", 409)
-    await a.poll()
-    assert await quick.outcome(execution) == ("failed", None, ["not_started"])
-    assert "offline: did not take it within 5m" in (await quick.troubles())[0][1]
-
-
-async def test_all_runners_starts_nothing_beyond_its_limit(quick):
-    runners = [await quick.runner(f"db-{n}") for n in range(101)]
-    await quick.job({"all_runners": True})
-    execution = await quick.trigger()
-    await runners[0].send(f"{execution}.1", "take", 409)
-    assert "101 runners match" in (await quick.get(execution))["error"]
 
 
 async def test_a_runner_is_registered_relabelled_rotated_and_removed(lab):

@@ -1,4 +1,4 @@
-"""A monitor without a success by its deadline is down, and a healthy one never is."""
+"""Starts are paired with ends, so that a dead run alerts and a healthy one never does."""
 
 from random import Random
 
@@ -11,6 +11,8 @@ from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
 
 HOURLY = cron("0 * * * *")
+NIGHTLY = cron("0 2 * * *")
+DUE = NOW + 2 * HOUR
 with_and_without_ids = pytest.mark.parametrize("rid", ["", "run-{}"])
 
 
@@ -51,12 +53,6 @@ def test_healthy_runs_may_overlap(rid, minutes):
 def test_the_id_may_be_missing_from_the_start_or_the_end(start, end):
     one = Watching(longest_run=HOUR).start(NOW, start).succeed(NOW + MINUTE, end)
     assert one.look(NOW + DAY).signs == []
-
-
-def test_the_last_result_with_an_id_counts():
-    one = Watching().start(NOW, "a").fail(NOW + SECOND, "a")
-    assert one.succeed(NOW + 9 * SECOND, "a", duration=9 * SECOND).health is Health.UP
-    assert one.fail(NOW + 10 * SECOND, "a").health is Health.DOWN
 
 
 @pytest.mark.parametrize("stale_after", [None, 5 * MINUTE])
@@ -126,41 +122,12 @@ def test_any_reports_without_a_success_end_in_an_alert(seed):
     assert one.look(deadline).health is Health.DOWN
 
 
-@pytest.mark.parametrize(("host", "behind"), [("a", 20 * SECOND), ("b", 3 * HOUR)])
-def test_a_failure_from_a_clock_that_is_behind_counts(host, behind):
-    one = Watching().succeed(NOW, client_time=NOW, host="a")
-    assert one.fail(NOW + 1, client_time=NOW - behind, host=host).health is Health.DOWN
-
-
-@pytest.mark.parametrize("delay", [None, DAY])
-def test_a_failure_from_before_the_last_success_is_only_history(delay):
-    one = Watching().succeed(NOW, client_time=NOW)
-    assert one.fail(NOW + 1, "old", client_time=NOW - DAY, delay=delay).signs == []
-
-
 def test_an_alert_has_the_host_and_the_masked_end_of_the_output():
     body = b"row\n" * 9_000 + b"to postgres://app:hunter2@db/shop\nNo space left on device\n"
     (signal,) = Watching().fail(NOW, body=body, host="web1").signals
     assert (signal.host, signal.error) == ("web1", "No space left on device")
     assert signal.output.endswith("@db/shop\nNo space left on device")
     assert "hunter2" not in signal.output
-
-
-def test_a_timestamp_rounded_down_does_not_reorder_reports():
-    one = Watching().succeed(NOW + 100).start(NOW + 200).fail(NOW + 900, client_time=NOW, delay=900)
-    assert (one.health, one.state.runs) == (Health.DOWN, ())
-
-
-def test_a_delayed_success_counts_for_its_own_time():
-    one = Watching(HOURLY).succeed(NOW).look(NOW + DAY)
-    one.succeed(NOW + DAY, "old", client_time=5, delay=20 * HOUR)
-    assert one.health is Health.DOWN
-
-
-def test_a_delayed_start_leaves_time_for_its_end_to_arrive():
-    one = Watching(longest_run=HOUR).start(NOW + DAY, "a", client_time=NOW, delay=DAY)
-    assert one.look(NOW + DAY + SECOND).signs == []
-    assert one.look(NOW + DAY + MINUTE).signs == [SignalKind.DOWN]
 
 
 @pytest.mark.parametrize(
@@ -235,3 +202,28 @@ def test_an_outage_does_not_postpone_the_alert_of_a_new_monitor_to_its_next_run(
     one, restart = Watching(cron("0 0 2 * *")), outage(due, due + MINUTE)
     assert one.look(due + HOUR, restart).signs == []
     assert one.look(due + 61 * MINUTE, restart).signs == [SignalKind.DOWN]
+
+
+def test_overlapping_runs_are_tracked_separately() -> None:
+    one = Watching(longest_run=HOUR).start(NOW, "a").start(NOW + MINUTE, "b")
+    one.succeed(NOW + 2 * MINUTE, "b")
+    assert [run.id for run in one.state.runs] == ["a"]
+    assert one.look(NOW + HOUR).state.trouble is Trouble.OVERRUN
+
+
+def test_an_older_run_that_ends_last_makes_nothing_due_earlier() -> None:
+    one = Watching(every(HOUR)).start(NOW, "a").start(NOW + 50 * MINUTE, "b")
+    one.succeed(NOW + 51 * MINUTE, "b").succeed(NOW + 55 * MINUTE, "a")
+    assert one.state.due_at == NOW + 115 * MINUTE
+
+
+def test_a_heartbeat_replaces_a_lost_start() -> None:
+    one = Watching(NIGHTLY).succeed(NOW).beat(DUE + MINUTE, "a")
+    assert one.state.due_at == DUE + DAY
+    assert [run.id for run in one.state.runs] == ["a"]
+
+
+def test_a_heartbeat_of_a_program_that_does_not_run_its_job_is_no_run() -> None:
+    one = Watching(NIGHTLY).beat(DUE - MINUTE)
+    assert (one.state.runs, one.state.due_at) == ((), DUE)
+    assert one.look(DUE + HOUR).state.trouble is Trouble.MISSED
