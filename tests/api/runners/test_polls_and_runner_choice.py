@@ -5,9 +5,23 @@ import asyncio
 import pytest
 
 from tests.api.runners.commands import quick
+from tests.support.manual_clock import until
 from tocsin.domain.instant import SECOND
 
 __all__ = ["quick"]
+
+
+@pytest.mark.parametrize("free", [(5, 2), (2, 5)])
+async def test_the_waiting_runner_with_the_most_free_slots_is_preferred(quick, free):
+    runners = {slots: await quick.runner(f"db-{n}") for n, slots in enumerate(free)}
+    await quick.job()
+    polls = {slots: asyncio.create_task(runners[slots].poll(slots, wait=50)) for slots in free}
+    service = quick.api.context.services.runner_polls
+    await until(lambda: len(service._polls["default"]) == 2)
+    execution = await quick.trigger()
+    await asyncio.wait(polls.values(), return_when=asyncio.FIRST_COMPLETED)
+    service.close()
+    assert (await polls[5], await polls[2]) == ([f"{execution}.1"], [])
 
 
 async def test_an_offer_goes_to_one_runner_and_later_to_another(quick):

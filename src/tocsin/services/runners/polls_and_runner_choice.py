@@ -362,7 +362,7 @@ class RunnerPolls:
     def _choose_polls(
         self, ref: str, target: CommandTarget, able: list[Poll], at: Millis
     ) -> list[Poll]:
-        """Offer a run to the least busy runner, or to every runner if it has ``all_runners``."""
+        """Offer a run to the runner with the most free slots, or to all with ``all_runners``."""
         if able and not target.all_runners:
             able = [max(able, key=lambda poll: poll.free_slots)]
         for poll in able:
