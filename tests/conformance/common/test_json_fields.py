@@ -13,12 +13,16 @@ MATCHES = {
     f'{{"metadata":{{{FIELDS}}}}}': False,
     f'{{"pool":"A_B","on":false,"of":null,"body":{{{FIELDS}}}}}': False,
     f'{{{FIELDS},"truncated': False,
+    f'{{{FIELDS},"truncated":{{}}': False,
+    f'{{{FIELDS},"truncated":"}}': False,
+    rf'{{"text":"{{ \" {{ \\",{FIELDS}}}': True,
     None: False,
 }
 
 
 async def evaluate(store, text, build, *arguments):
-    row = select(literal(text, Text).label("data")).subquery()
+    # The limit keeps PostgreSQL from evaluating every branch of a CASE in advance, as constants.
+    row = select(literal(text, Text).label("data")).limit(1).subquery()
     return await store._db.read(lambda conn: conn.scalar(select(build(row.c.data, *arguments))))
 
 

@@ -115,9 +115,13 @@ def _encode_element(value: Any) -> str:
 def _compile_json_field(element: JsonField, compiler: SQLCompiler, **options: Any) -> str:
     column, key = (compiler.process(clause, **options) for clause in element.clauses)
     # PostgreSQL rejects a document with an escaped NUL or lone surrogate, so escapes become text.
-    field = rf"CAST(replace({column}, E'\\u', E'\\/u') AS json) ->> {key}"
-    # Before version 16 it cannot test for valid JSON; this skips a truncated row.
-    return f"CASE WHEN right({column}, 1) = '}}' THEN {field} END"
+    document = rf"replace({column}, E'\\u', E'\\/u')"
+    if (compiler.dialect.server_version_info or ()) >= (16,):
+        is_valid = f"{document} IS JSON"
+    else:  # This detects only truncation: without its strings, a row has unpaired braces.
+        bare = rf"""regexp_replace({column}, $$"(?:[^"\\]|\\.)*"?$$, '', 'g')"""
+        is_valid = f"length(replace({bare}, '{{', '')) = length(replace({bare}, '}}', ''))"
+    return f"CASE WHEN {is_valid} THEN CAST({document} AS json) ->> {key} END"
 
 
 @compiles(InIdList, "postgresql")
