@@ -80,7 +80,12 @@ def current_revision(conn: Connection) -> str | None:
 def is_due(conn: Connection) -> bool:
     """Return whether the database has an older schema of Tocsin."""
     revision = current_revision(conn)
-    return revision in REVISIONS[:-1] and (revision, HEAD) not in _FORMAT_MARKS
+    return revision in REVISIONS and not has_newest_tables(revision)
+
+
+def has_newest_tables(revision: str | None) -> bool:
+    """Return whether a revision has the same tables as the newest."""
+    return revision == HEAD or (revision, HEAD) in _FORMAT_MARKS
 
 
 def refuse_if_new(conn: Connection, findings: Sequence[Finding]) -> None:

@@ -69,8 +69,10 @@ def test_older_nodes_may_start_until_the_last_has_left(path):
     assert sql(path, query=REVISION) == [("0012",)]
 
 
-def test_an_installation_with_a_replaced_table_starts_with_a_warning(path):
+@pytest.mark.parametrize("revision", ["0030", "0031"])
+def test_an_installation_with_a_replaced_table_starts_with_a_warning(path, revision):
     migrate(str(path))
+    sql(path, f"UPDATE tocsin_version SET version_num = '{revision}'")
     sql(path, "DROP TABLE sessions; CREATE TABLE sessions (x)")
     found = []
     migrate(str(path), found.append)
