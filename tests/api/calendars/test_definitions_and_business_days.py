@@ -325,6 +325,18 @@ async def test_a_file_cannot_leave_a_schedule_on_the_new_weekend(api, kind, mist
     assert await next_runs(api) == {"2026-01-02T09:00:00Z"}
 
 
+async def test_a_new_weekend_is_refused_if_its_job_cannot_be_pruned(api):
+    file = weekly_file(["sat", "sun"], "FRI")
+    child = file["resources"]["jobs"].pop()
+    await apply_errors(api, file)
+    await api.ask("POST", JOBS, status=201, json=child)
+    file = weekly_file(["fri", "sat"], "SUN")
+    del file["resources"]["jobs"]
+    errors = await apply_errors(api, file)
+    assert await next_runs(api) == {"2026-01-02T09:00:00Z"}
+    assert "would break job weekly" in errors["office"]
+
+
 async def test_a_healthchecks_client_keeps_a_monitors_calendar(api, office):
     monitor = await api.ask("PUT", "/api/v1/monitors/feed", status=201, json={"schedule": DAILY})
     uuid = monitor.json()["ping_url"].rpartition("/")[2]

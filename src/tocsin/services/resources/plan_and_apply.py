@@ -101,9 +101,11 @@ class Planner:
             _refuse(steps, wanted, refusals)
             if _needs_new_draft(refusals):
                 continue
+            deletes = any(step.action is StepAction.DELETE for step in steps)
             await _draft_deletions(steps, drafted)
+            blocked = _find_blocked_deletions(steps) if deletes else {}
             # Last, so that a step which the plan refused is refused for the same reason.
-            refusals = _find_blocked_deletions(steps) or await self._find_unconfirmed(steps)
+            refusals = blocked or await self._find_unconfirmed(steps)
             if not refusals:
                 break
             _refuse(steps, wanted, refusals)
@@ -250,8 +252,8 @@ async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> Non
 
 
 def _find_blocked_deletions(steps: Sequence[Step[Any]]) -> Mapping[Step[Any], TocsinError]:
-    """Return an error for every deletion, if any is still planned although a step is refused."""
-    if not {StepAction.DELETE, StepAction.REFUSE} <= {step.action for step in steps}:
+    """Return an error for every deletion, if a step is refused. Updates may have relied on them."""
+    if not any(step.error for step in steps):
         return {}
     return {step: step.error or _prune_error() for step in steps if step.definition is None}
 
