@@ -4,13 +4,10 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from urllib.parse import urlsplit
 
-from tocsin.domain.calendars.model import calendar_from_json
 from tocsin.domain.components import problem as kinds
-from tocsin.domain.components.calendars import check_calendar
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
-from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.engine.engine import Engine
 from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
@@ -18,10 +15,11 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
+from tocsin.services.calendars.problems import CalendarCheck
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
-from tocsin.store.port import DocumentStore, JobStore, Store
+from tocsin.store.port import JobStore, Store
 
 _RETENTION_TASKS = {
     "retention": "executions",
@@ -45,7 +43,7 @@ def add_checks(
     """Give a watcher all checks, and have the node's heartbeats publish its own problems."""
     watcher.stored_checks += [
         partial(find_runner_problems, store),
-        partial(_check_calendars, store),
+        CalendarCheck(store),
         partial(_check_limits, store, settings, LimitCache(store, now)),
         partial(check_stored_certificates, store, out.vault),
         partial(check_backfills, store),
@@ -58,18 +56,6 @@ def add_checks(
         CertificateFiles(settings, tls).check,
     ]
     engine.published[PUBLISHED_AS] = watcher.publish
-
-
-async def _check_calendars(
-    store: DocumentStore, _known: Sequence[Problem], now: Millis
-) -> list[Problem]:
-    return [
-        problem
-        for one in await store.list_documents(None, DocumentKind.CALENDAR)
-        for problem in check_calendar(
-            one.name, calendar_from_json(one.data), now, namespace=one.namespace
-        )
-    ]
 
 
 async def _check_limits(

@@ -1,8 +1,10 @@
-"""An incident warns before a calendar's dates end. Each story begins on 12 January 2027."""
+"""Incidents about a calendar's dates and weekend. Each story begins on 12 January 2027."""
 
 from asyncio import sleep
 
 from tests.simulation.components.installation import MINUTE, simulate
+from tocsin.domain.errors import Conflict
+from tocsin.store.sql.store import SqlStore
 
 
 def test_the_end_of_the_dates_is_announced_and_stops_no_job():
@@ -23,5 +25,31 @@ def test_the_end_of_the_dates_is_announced_and_stops_no_job():
         assert states == ["succeeded"] * 2
         assert await set_end("2028-12-31") == []
         assert [one["closed_at"] is not None for one in await site.incidents()] == [True]
+
+    simulate(story)
+
+
+def test_an_apply_that_fails_after_a_new_weekend_reports_the_stopped_job(monkeypatch):
+    async def refuse(*_args, **_options):
+        raise Conflict("somebody changed it")
+
+    async def story(site):
+        async def apply(weekend, day):
+            schedule = {"cron": f"0 9 * * {day}", "calendar": "office"}
+            resources = {
+                "calendars": [{"name": "office", "weekend": weekend}],
+                "jobs": [{"name": "pay", "schedule": schedule, "target": {"log": "x"}}],
+            }
+            await site.api("POST", "/apply", {"resources": resources})
+            await sleep(3 * MINUTE)
+            status = (await site.api("GET", "/jobs/pay"))["status"]
+            return status, [problem["kind"] for problem in await site.problems()]
+
+        assert await apply(["sat", "sun"], "FRI") == ("active", [])
+        with monkeypatch.context() as patch:
+            patch.setattr(SqlStore, "change_job", refuse)
+            assert await apply(["fri", "sat"], "SUN") == ("completed", ["calendar_blocking"])
+        assert "job pay" in str(site.messages["ops"])
+        assert await apply(["fri", "sat"], "SUN") == ("active", [])
 
     simulate(story)

@@ -97,6 +97,7 @@ JOB_RETIRED = _register("job_retired", "schedule", critical=False, after=MINUTE)
 
 LIMIT_NEAR = _register("limit_near", "limit", critical=False)
 CALENDAR_ENDING = _register("calendar_ending", "calendar", critical=False)
+CALENDAR_BLOCKING = _register("calendar_blocking", "calendar", critical=True, after=MINUTE)
 CERTIFICATE_EXPIRING = _register("certificate_expiring", "certificate", critical=False)
 VAULT_FAILING = _register("vault_failing", "vault", critical=True, after=MINUTE)
 SECRET_UNREADABLE = _register("secret_unreadable", "secret", critical=False, after=MINUTE)
