@@ -2,6 +2,7 @@
 
 import re
 import socket
+import zlib
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -27,7 +28,9 @@ def shell(
     """A namespace of its own, and a file of which the port of its channel is ours."""
     monkeypatch.setenv("TOCSIN_SERVER", f"http://127.0.0.1:{server.port}")
     monkeypatch.setenv("TOCSIN_KEY", KEY)
-    monkeypatch.setenv("TOCSIN_NAMESPACE", re.sub(r"[_\W]", "-", request.node.name)[:40])
+    name = re.sub(r"[_\W]", "-", request.node.name)
+    short = name if len(name) <= 40 else f"test-{zlib.crc32(name.encode())}"
+    monkeypatch.setenv("TOCSIN_NAMESPACE", short)
     made = Shell(server, tmp_path, capfd)
     with socket.create_server(("127.0.0.1", 0)) as taken:
         made.port = taken.getsockname()[1]
