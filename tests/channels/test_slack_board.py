@@ -10,7 +10,7 @@ from tests.support.alerts import HOSTILE
 from tests.support.slack import TOKEN, FakeSlack, Post
 from tests.support.slack_blocks import links
 from tocsin.channels.port import NotificationError, Transport
-from tocsin.channels.slack_board import SlackBoard
+from tocsin.channels.slack_board_message import SlackBoard
 from tocsin.domain.alerts.board import (
     Board,
     BoardRow,

@@ -9,7 +9,7 @@ import structlog
 from tocsin.channels.notifier import find_enabled_channel
 from tocsin.channels.port import NotificationError
 from tocsin.channels.resolved_settings import ResolvedSettings
-from tocsin.channels.slack_board import SlackBoard
+from tocsin.channels.slack_board_message import SlackBoard
 from tocsin.channels.transport import TransportFactory
 from tocsin.domain.alerts.board import BoardRow, BoardState, plan_board_update
 from tocsin.domain.alerts.board_rows import build_board_row
