@@ -9,9 +9,10 @@ from tests.support import build
 from tests.support.scale import examples
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Parent
-from tocsin.domain.dependencies.pairing import LinkedParent, find_need, newest_at_or_before
+from tocsin.domain.dependencies.pairing import LinkedParent, find_need
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.schedule import Cron, Schedule
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 
 ZONES = ("Europe/Berlin", "America/New_York", "Australia/Lord_Howe", "Asia/Kolkata", "UTC")
 DAYS = {"* * *": "D", "* * MON-FRI": "B", "* * SUN": "W-SUN", "1 * *": "MS", "1 1 *": "YS"}

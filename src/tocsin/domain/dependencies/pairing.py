@@ -5,13 +5,12 @@ may be yesterday's.
 """
 
 from collections.abc import Iterator, Sequence
-from functools import lru_cache
 
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need
-from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.apply_report import apply_classified_report
 from tocsin.domain.monitors.due_times import earliest_report_time, run_time_limit
@@ -19,10 +18,8 @@ from tocsin.domain.monitors.model import Monitor, MonitorSpec
 from tocsin.domain.monitors.start_end_pairing import find_run
 from tocsin.domain.monitors.state import MonitorState, Report, Run
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.domain.value import Value
-
-LOOK_BACK: Millis = 9 * 366 * DAY
-"""How far back a scheduled time is searched. 29 February can be eight years ago."""
 
 
 class LinkedParent(Value, frozen=True, kw_only=True):
@@ -44,27 +41,6 @@ class ParentResult(Value, frozen=True, kw_only=True):
     parent_id: str
     period: Millis
     succeeded: bool = True
-
-
-@lru_cache(maxsize=4_096)  # Children of one parent ask alike.
-def newest_at_or_before(schedule: Schedule, instant: Millis) -> Millis | None:
-    """Return a schedule's newest fire time at or before an instant, in under 100 searches."""
-
-    def first_from(start: Millis) -> Millis | None:
-        found = schedule.next_after(max(start, 0) - 1)
-        return found if found is not None and found <= instant else None
-
-    distance, end = SECOND, instant + 1
-    while (newest := first_from(instant - distance)) is None:
-        if distance >= LOOK_BACK:
-            return None
-        end, distance = instant - distance, distance * 8
-    # No fire time lies between `end` and the instant.
-    while (following := first_from(newest + 1)) is not None:
-        middle = (following + end) // 2
-        later = first_from(middle)
-        newest, end = (following, middle) if later is None else (later, end)
-    return newest
 
 
 def period_schedule(subject: Job | Monitor) -> Schedule | None:

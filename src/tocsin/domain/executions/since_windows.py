@@ -10,12 +10,11 @@ from msgspec.structs import replace
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
-from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.schedule import Schedule
-
-_LONGEST_PERIOD: Millis = 4_000 * DAY
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 
 
 def bind_context(execution: Execution, job: Job, covered_until: Millis | None) -> Execution:
@@ -61,12 +60,8 @@ def period_start(schedule: Schedule, end: Millis) -> Millis:
 
 
 def _time_before(schedule: Schedule, end: Millis) -> Millis | None:
-    span = SECOND
     with suppress(ValueError):  # A time zone that this node does not know must not stop its claims.
-        while span < _LONGEST_PERIOD:
-            span *= 4
-            if earlier := schedule.between(max(0, end - span), end):
-                return earlier[-1]
+        return newest_at_or_before(schedule, end - 1)
     return None
 
 

@@ -3,13 +3,13 @@
 from collections import Counter
 from collections.abc import Iterator
 
-from tocsin.domain.dependencies.pairing import newest_at_or_before
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.rehearsal.date_format import LocalDays
 from tocsin.domain.rehearsal.finding import Finding, Kind
 from tocsin.domain.rehearsal.schedule_findings import list_clock_changes
 from tocsin.domain.schedule.describe import describe_duration
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 
 EXAMINED_RUNS = 50
 """How many runs after each clock change are compared."""

@@ -2,12 +2,12 @@
 
 from dataclasses import replace
 
-from tocsin.domain.dependencies.pairing import newest_at_or_before
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition, JobView, NewJob
 from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 
 BRIEF_RETIREMENT: Millis = HOUR
 """Up to this long, a retirement is treated like an outage. After a longer one, nobody expects the

@@ -12,11 +12,12 @@ from tocsin.domain.dependencies.graph import (
     follow_parents,
     unknown_parent_error,
 )
-from tocsin.domain.dependencies.pairing import LinkedParent, newest_at_or_before
+from tocsin.domain.dependencies.pairing import LinkedParent
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results

@@ -11,7 +11,6 @@ from tocsin.domain.dependencies.pairing import (
     ParentResult,
     find_monitor_results,
     find_past_results,
-    newest_at_or_before,
     period_schedule,
 )
 from tocsin.domain.executions.model import State
@@ -19,6 +18,7 @@ from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.monitors.due_times import earliest_report_time
 from tocsin.domain.monitors.model import REPORTS_KEPT, Monitor
 from tocsin.domain.monitors.state import RESULTS, ReportStatus
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.upsert import insert_new_rows, upsert_rows
