@@ -74,6 +74,19 @@ class DayFilter(Value, frozen=True, kw_only=True, cache_hash=True):
         """Whether closing a day gives its runs another one."""
         return self.when_closed is not WhenClosed.SKIP or self.business_day is not None
 
+    @property
+    def has_moves(self) -> bool:
+        """Whether a run can have a nominal time other than its fire time."""
+        moves = self.when_closed is not WhenClosed.SKIP or bool(self.pins)
+        return moves and self.business_day is None
+
+    def day_of_run(self, nominal: int, second: int) -> int | None:
+        """Return the day on which the run for a second of a nominal day takes place."""
+        for pin in self.pins:
+            if pin.nominal == nominal and second < pin.until:
+                return pin.day
+        return self.day_of(nominal)
+
     def day_of(self, nominal: int) -> int | None:
         """Return the day on which a nominal day's runs take place, ignoring pins."""
         if (nth := self.business_day) is not None:

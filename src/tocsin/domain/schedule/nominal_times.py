@@ -1,0 +1,118 @@
+"""Nominal times: when a schedule's runs would take place if ``when_closed`` did not move them.
+
+``business_day`` chooses a day and moves none, so its fire times are their own nominal times. Like
+``Schedule.next_after``, these functions raise ``ValueError`` if the time zone is unknown.
+"""
+
+from collections.abc import Iterator
+from functools import lru_cache
+
+from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.schedule.filtered_times import is_nominal_day, local_to_instant
+from tocsin.domain.schedule.jitter_and_bounds import Schedule
+from tocsin.domain.schedule.kinds import ScheduleKind
+from tocsin.domain.schedule.previous_time import newest_at_or_before
+from tocsin.domain.schedule.when_closed_and_repeat import WHOLE_DAY, DayFilter, Repeat
+from tocsin.domain.schedule.zones import zone_offsets
+
+_YEAR = 366
+
+
+def nominal_time(schedule: Schedule, fire_time: Millis) -> Millis:
+    """Return the time that a run was moved from; of runs that merged, the least moved.
+
+    That is the fire time itself if nothing moved it, or if it is none of the schedule's.
+    """
+    days = schedule.days
+    if days is None or not days.has_moves:
+        return fire_time
+    moves = [
+        (abs(nominal - day), nominal, second)
+        for day, second in _clock_times(schedule, fire_time)
+        for nominal in {*days.nominal_days(day), *(pin.nominal for pin in days.pins)}
+        if days.day_of_run(nominal, second) == day and _calls_for(schedule, nominal, second)
+    ]
+    distance, nominal, second = min(moves, default=(0, 0, 0))
+    return local_to_instant(nominal, second, schedule.timezone) if distance else fire_time
+
+
+def moved_time(schedule: Schedule, nominal: Millis) -> Millis | None:
+    """Return the fire time of the run for a nominal time; ``None`` if there is no such run."""
+    found, days = nominal, schedule.days
+    if days is not None and days.has_moves:
+        times = (at for at in _clock_times(schedule, nominal) if _calls_for(schedule, *at))
+        if (local := next(times, None)) is None or (day := days.day_of_run(*local)) is None:
+            return None
+        if day != local[0]:
+            found = local_to_instant(day, local[1], schedule.timezone)
+    return found if schedule.next_after(found - 1) == found else None
+
+
+def nominal_schedule(schedule: Schedule) -> Schedule:
+    """Return the schedule of the nominal times, without bounds."""
+    days = schedule.days
+    if days is not None and days.business_day is None:
+        days = None if days.repeat is None else DayFilter(repeat=days.repeat)
+    return Schedule(kind=schedule.kind, timezone=schedule.timezone, days=days)
+
+
+def paired_time(child: Schedule, parent: Schedule, fire_time: Millis) -> Millis | None:
+    """Return the fire time of the parent's period that a child's period needs.
+
+    That is the newest at or before the child's. Schedules with the same nominal days compare their
+    nominal times instead, so the result can be later than ``fire_time``. A run that merged into a
+    later day's own run belongs to that day, and is not awaited.
+    """
+    if pairs_by_nominal_time(child, parent, fire_time):
+        wanted = nominal_time(child, fire_time)
+        nominal = newest_at_or_before(nominal_schedule(parent), wanted)
+        period = None if nominal is None else moved_time(parent, nominal)
+        if period is not None and (
+            period <= max(wanted, fire_time) or nominal_time(parent, period) != period
+        ):
+            return period
+    return newest_at_or_before(parent, fire_time)
+
+
+def pairs_by_nominal_time(child: Schedule, parent: Schedule, around: Millis) -> bool:
+    """Whether one of two schedules moves runs, and both have the same nominal days."""
+    filters = [days for days in (child.days, parent.days) if days is not None]
+    if not any(days.has_moves for days in filters) or any(days.business_day for days in filters):
+        return False
+    own, theirs = (
+        _nominal_days(schedule.kind, schedule.days and schedule.days.repeat, around // DAY // _YEAR)
+        for schedule in (child, parent)
+    )
+    return bool(own) and own == theirs
+
+
+@lru_cache(maxsize=1_024)
+def _nominal_days(kind: ScheduleKind, repeat: Repeat | None, year: int) -> tuple[int, ...]:
+    """List the nominal days of a year and its neighbours. Equal days have many spellings."""
+    rules, days = [fields.day_rule for fields in kind.cron_fields()], DayFilter(repeat=repeat)
+    sample = range((year - 1) * _YEAR, (year + 2) * _YEAR)
+    return tuple(day for day in sample if any(is_nominal_day(rule, days, day) for rule in rules))
+
+
+def _clock_times(schedule: Schedule, instant: Millis) -> Iterator[tuple[int, int]]:
+    """Yield the local days and seconds that an instant stands for.
+
+    The instant at which the clocks go forward also stands for the times that they skip.
+    """
+    second, fraction = divmod(instant, SECOND)
+    if fraction or second < 0:
+        return
+    start, _, offset, before = zone_offsets(schedule.timezone).period_at(second)
+    yield divmod(second + offset, WHOLE_DAY)
+    if second == start and before < offset:
+        for skipped in range(second + before, second + offset):
+            yield divmod(skipped, WHOLE_DAY)
+
+
+def _calls_for(schedule: Schedule, day: int, second: int) -> bool:
+    """Whether the expression and ``repeat`` match a local time."""
+    repeat = schedule.days and schedule.days.repeat
+    if day < 0 or (repeat and not repeat.includes(day)):
+        return False
+    as_utc = day * DAY + second * SECOND
+    return schedule.kind.fire_times("UTC").count(as_utc, as_utc + 1) > 0
