@@ -21,7 +21,7 @@ def test_from_the_editor_to_a_waiting_run_and_its_release(
     look = visit()
     page = look.open("/jobs/report/edit")
     page.locator("summary", has_text="Dependencies").click()
-    parents = page.get_by_label("Run after").and_(page.locator("input"))
+    parents = page.get_by_label("Also wait for").and_(page.locator("input"))
     for typed, option in (("lo", "load"), ("vend", "monitor:vendor-feed")):
         parents.evaluate("input => input.scrollIntoView({block: 'center'})")
         parents.click()
@@ -44,3 +44,30 @@ def test_from_the_editor_to_a_waiting_run_and_its_release(
     node.client.post("/api/v1/monitors/vendor-feed/reports", json={"status": "succeeded"})
     expect(page.get_by_role("region", name="Parents")).not_to_contain_text("no success")
     wait_until(lambda: receiver.count() == earlier + 3, "the report and the mail have run")
+
+
+def test_a_job_after_another_has_its_schedule(visit, node):
+    nightly = {"cron": "0 22 * * *", "timezone": "Asia/Tokyo"}
+    node.create([{"name": "extract", "schedule": nightly, "target": {"log": "x"}}])
+    page = visit().open("/jobs/extract")
+    page.get_by_role("button", name="More").click()
+    page.get_by_role("menuitem", name="Run a job after this").click()
+    expect(page.get_by_role("radio", name="After another job")).to_be_checked()
+    expect(page.get_by_role("region", name="Next runs")).to_contain_text("22:00 every day")
+    page.get_by_label("Name", exact=True).fill("load")
+    page.get_by_role("textbox", name="URL").fill("https://example.com/load")
+    page.get_by_role("button", name="Create job").click()
+    expect(page.locator("h1")).to_contain_text("load")
+    assert node.get("/jobs/load")["next_fire_at"] == node.get("/jobs/extract")["next_fire_at"]
+
+    def change_to(kind):
+        page.get_by_role("link", name="Edit").click()
+        page.get_by_label("Schedule type").get_by_text(kind).click()
+        page.get_by_role("button", name="Save changes").click()
+        expect(page.get_by_role("link", name="Edit")).to_be_visible()
+        job = node.get("/jobs/load")
+        return job["schedule"].get("cron"), "inherited_schedule" in job, job.get("after")
+
+    assert change_to("Recurring") == (nightly["cron"], False, ["extract"])
+    assert change_to("After another job") == (None, True, ["extract"])
+    assert change_to("None") == (None, False, None)

@@ -1,4 +1,4 @@
-import { TagsInput, TextInput } from "@mantine/core";
+import { Button, TagsInput, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { keepPreviousData, useQuery } from "@tanstack/react-query";
 import { useState } from "react";
@@ -32,11 +32,14 @@ export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {
   });
   const { jobs = [], monitors = [] } = found.data ?? {};
   const scheduled = monitors.filter((monitor) => monitor.schedule);
+  const { schedule, after } = editor.form;
+  const [first] = after;
+  const follows = schedule.kind === "after";
   return (
     <>
       <TagsInput
-        label="Run after"
-        description="Jobs, or monitor:NAME. With missed:NAME, the job runs only when that monitor misses a run. A job without a schedule has that of the first."
+        label={follows ? "Run after" : "Also wait for"}
+        description="Jobs, or monitor:NAME. With missed:NAME, the job runs only when that monitor misses a run."
         data={[
           {
             group: "When a job has succeeded",
@@ -55,6 +58,25 @@ export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {
         onSearchChange={(typed) => setSearch((current) => (current === null ? null : typed))}
         {...editor.list("after", 12)}
       />
+      {follows && (
+        <p className="dim" style={{ gridColumn: "1 / -1", margin: 0 }}>
+          The job has the schedule and time zone of {first ?? "its first parent"}. Each run starts
+          when all its parents have done that period.
+        </p>
+      )}
+      {!follows && first && (
+        <div className="note own-schedule">
+          <span className="grow">
+            The job keeps its own schedule, and starts no earlier than that.
+          </span>
+          <Button
+            variant="default"
+            onClick={() => editor.set({ schedule: { ...schedule, kind: "after" } })}
+          >
+            Follow the parent's schedule
+          </Button>
+        </div>
+      )}
       <TextInput
         label="Maximum wait"
         description="The run is then skipped, and reported as missed."

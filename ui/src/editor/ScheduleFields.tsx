@@ -1,6 +1,6 @@
 import { Button, NativeSelect, NumberInput, Textarea, TextInput } from "@mantine/core";
 import { IconChevronDown } from "@tabler/icons-react";
-import { useState } from "react";
+import { type ReactNode, useState } from "react";
 import { DayFields } from "../calendars/DayFields";
 import { Segments } from "../components/Segments";
 import { Chips } from "../forms/inputs";
@@ -30,18 +30,27 @@ const HELP_TEXTS = {
   },
 } as const;
 
+const JOB_ONLY_KINDS = [
+  { value: "after", label: "After another job" },
+  { value: "on_demand", label: "None" },
+];
+
 export function ScheduleFields({
   subject = "job",
   value,
   onChange,
   errors,
+  parents,
 }: {
   subject?: keyof typeof HELP_TEXTS;
   value: Schedule;
   onChange: (change: Partial<Schedule>) => void;
   errors: Errors;
+  /** The inputs of a job that follows another. */
+  parents?: ReactNode;
 }) {
   const help = HELP_TEXTS[subject];
+  const follows = value.kind === "after";
   const scheduleError = errors.find((error) => error.field === "schedule");
   const [expanded, setExpanded] = useState(
     Boolean(value.jitter || value.starts_at || value.ends_at || value.anchor),
@@ -77,7 +86,7 @@ export function ScheduleFields({
             { value: "at", label: "Once" },
             { value: "cron", label: "Cron" },
             { value: "oncalendar", label: "systemd" },
-            ...(subject === "job" ? [{ value: "on_demand", label: "None" }] : []),
+            ...(subject === "job" ? JOB_ONLY_KINDS : []),
           ]}
           label="Schedule type"
         />
@@ -137,17 +146,20 @@ export function ScheduleFields({
         {value.kind === "on_demand" && (
           <p className="dim" style={{ gridColumn: "span 7", margin: 0 }}>
             The job runs when it is triggered: here, through the API, or by its trigger URL. The
-            time zone applies to <code className="nowrap">{"{{ fire_date }}"}</code>. A job with
-            dependencies has the schedule and time zone of its first parent.
+            time zone applies to <code className="nowrap">{"{{ fire_date }}"}</code>.
           </p>
         )}
-        <ZoneSelect
-          span={5}
-          description="Includes daylight saving time."
-          value={value.timezone}
-          error={errorsAt(errors, "schedule.timezone")}
-          onChange={(timezone) => onChange({ timezone })}
-        />
+        {follows ? (
+          parents
+        ) : (
+          <ZoneSelect
+            span={5}
+            description="Includes daylight saving time."
+            value={value.timezone}
+            error={errorsAt(errors, "schedule.timezone")}
+            onChange={(timezone) => onChange({ timezone })}
+          />
+        )}
         {["simple", "cron", "oncalendar"].includes(value.kind) && (
           <DayFields
             path="schedule"
@@ -156,7 +168,7 @@ export function ScheduleFields({
             onChange={(days) => onChange({ days })}
           />
         )}
-        {value.kind === "on_demand" ? null : showMore ? (
+        {follows || value.kind === "on_demand" ? null : showMore ? (
           <>
             <TextInput
               style={{ gridColumn: "span 4" }}

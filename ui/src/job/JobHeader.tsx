@@ -4,6 +4,7 @@ import { notifications } from "@mantine/notifications";
 import {
   IconClockPause,
   IconCopy,
+  IconCornerDownRight,
   IconDots,
   IconHistory,
   IconPencil,
@@ -222,6 +223,13 @@ export function JobHeader({ job }: { job: Job }) {
                   leftSection={<IconCopy size={15} aria-hidden="true" />}
                 >
                   Duplicate
+                </Menu.Item>
+                <Menu.Item
+                  component={Link}
+                  to={`/jobs/new?after=${encodeURIComponent(job.name)}`}
+                  leftSection={<IconCornerDownRight size={15} aria-hidden="true" />}
+                >
+                  Run a job after this…
                 </Menu.Item>
                 <Menu.Item
                   c="var(--bad)"

@@ -29,18 +29,16 @@ export const READ_ONLY: Record<Exclude<keyof JobOut, keyof JobIn>, true> = {
 
 /** Parses a job from the body of a response. */
 export function readJob(text: string): Job {
+  const job = JSON.parse(text) as JobOut;
   const definition = Object.fromEntries(
     Object.entries(parse(text) as Definition).filter(([name]) => !(name in READ_ONLY)),
   );
   const { description: _, ...schedule } = definition.schedule as Definition;
-  return {
-    ...(JSON.parse(text) as JobOut),
-    definition: {
-      ...definition,
-      schedule: withoutNull(schedule),
-      misfire: withoutNull(definition.misfire as Definition),
-    },
-  };
+  definition.schedule = withoutNull(schedule);
+  definition.misfire = withoutNull(definition.misfire as Definition);
+  // A job that follows its parent is defined without a schedule.
+  if (job.inherited_schedule) delete definition.schedule;
+  return { ...job, definition };
 }
 
 /** Removes null fields. In `schedule` and `misfire`, null means the same as absent. */

@@ -4,8 +4,16 @@ import { JOB as RESOURCE } from "../editor/resource";
 import { applyEdits } from "../forms/resource";
 import { headerRow } from "../targets/MessageFields";
 import { fromCron } from "./cron";
-import { readJob } from "./definition";
-import { definitionFrom, errorsAt, type JobForm, jobToForm, NEW_JOB } from "./form";
+import { mergePatch, readJob } from "./definition";
+import {
+  definitionFrom,
+  errorsAt,
+  type JobForm,
+  jobToForm,
+  NEW_JOB,
+  newChildForm,
+  type ScheduleKind,
+} from "./form";
 import FULL from "./full-job.test.json";
 
 const RESPONSE = {
@@ -164,6 +172,41 @@ describe("the form of a job", () => {
     const form = jobToForm(read({ schedule }), isSimple);
     expect(form.schedule.kind).toBe(kind);
     expect(definitionFrom(form).definition.schedule).toEqual({ ...part, timezone: "UTC" });
+  });
+});
+
+describe("a job with parents", () => {
+  const parents = { after: ["load"], wait: "4h" };
+  const follower = read({
+    ...parents,
+    schedule: { on_demand: true, timezone: "Europe/Berlin", description: "After load" },
+    inherited_schedule: RESPONSE.schedule,
+  });
+  const patchOf = (job: typeof JOB, kind: ScheduleKind) => {
+    const initial = jobToForm(job, isSimple);
+    const form = { ...initial, schedule: { ...initial.schedule, kind } };
+    return mergePatch(job.definition, applyEdits(RESOURCE, job.definition, initial, form));
+  };
+
+  it("is created without a schedule, and needs a parent", () => {
+    const form = newChildForm("load");
+    expect(definitionFrom(form).definition).not.toHaveProperty("schedule");
+    expect(definitionFrom({ ...form, after: [] }).errors).toMatchObject([{ field: "after" }]);
+  });
+
+  it("keeps its own schedule until it is told to follow", () => {
+    expect(patchOf(read(parents), "simple")).toEqual({});
+    expect(patchOf(read(parents), "after")).toEqual({ schedule: null });
+  });
+
+  it("starts its own schedule from the inherited one", () => {
+    expect(patchOf(follower, "after")).toEqual({});
+    expect(patchOf(follower, "simple")).toMatchObject({ schedule: { cron: "0 2 * * *" } });
+  });
+
+  it("loses its parents and their times with the schedule None", () => {
+    const schedule = { on_demand: true, timezone: "Europe/Berlin" };
+    expect(patchOf(follower, "on_demand")).toEqual({ after: null, wait: null, schedule });
   });
 });
 

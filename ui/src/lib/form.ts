@@ -17,7 +17,14 @@ import { LOCAL_ZONE } from "./time";
 
 export { errorsAt, type FieldError } from "./fields";
 
-export type ScheduleKind = "simple" | "cron" | "oncalendar" | "every" | "at" | "on_demand";
+export type ScheduleKind =
+  | "simple"
+  | "cron"
+  | "oncalendar"
+  | "every"
+  | "at"
+  | "after"
+  | "on_demand";
 
 /** The job editor's state. Values stay raw text, so that incomplete input is not lost. */
 export interface JobForm extends ContactForm {
@@ -96,6 +103,11 @@ export const NEW_JOB: JobForm = {
   success_retention: "",
 };
 
+/** The initial form values for a new job that runs after `parent`. */
+export function newChildForm(parent: string): JobForm {
+  return { ...NEW_JOB, after: [parent], schedule: { ...NEW_JOB.schedule, kind: "after" } };
+}
+
 /** The initial form values for an existing job. */
 export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobForm {
   return {
@@ -108,7 +120,10 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     wait: job.wait ?? "",
     params: Object.entries(job.params ?? {}).map(([name, one]) => parameterRow(name, one)),
     metadata: Object.keys(job.metadata).length ? formatJson(job.definition.metadata) : "",
-    schedule: scheduleForm(job.schedule, isSimple),
+    // A job that gets its own schedule starts from the times that it has followed.
+    schedule: job.inherited_schedule
+      ? { ...scheduleForm(job.inherited_schedule, isSimple), kind: "after" }
+      : scheduleForm(job.schedule, isSimple),
     target: targetForm(job.target, job.definition.target as Definition),
     retry: {
       max_attempts: String(job.retry.max_attempts),
@@ -159,19 +174,27 @@ export function scheduleForm(
 
 /**
  * Converts a form to a job definition. Empty fields are omitted and get the server's defaults. Also
- * returns the errors that only the client can detect: invalid JSON and duplicate headers.
+ * returns the errors that only the client can detect: invalid JSON, duplicate headers, no parent.
  */
 export function definitionFrom(form: JobForm): { definition: Definition; errors: FieldError[] } {
   const errors: FieldError[] = [];
   const { retry, misfire } = form;
   const links = linksOf(form);
+  const { kind, timezone } = form.schedule;
+  // With parents, the server would give a job without a schedule that of the first.
+  const after = kind === "on_demand" ? [] : form.after;
+  if (kind === "after" && after.length === 0) {
+    errors.push({ field: "after", message: "name at least one job or monitor" });
+  }
   const definition = omitUndefined({
     name: optionalText(form.name),
     description: form.description,
     schedule:
-      form.schedule.kind === "on_demand"
-        ? { on_demand: true, timezone: form.schedule.timezone }
-        : scheduleFrom(form),
+      kind === "after"
+        ? undefined
+        : kind === "on_demand"
+          ? { on_demand: true, timezone }
+          : scheduleFrom(form),
     params: parametersOf(form.params, errors),
     target: TARGETS[form.target.kind].toTarget(form.target, errors),
     retry: omitUndefined({
@@ -196,8 +219,8 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     owner: optionalText(form.owner),
     links: links.length ? links : undefined,
     notify_output: form.notify_output.length ? form.notify_output : undefined,
-    after: form.after.length ? form.after.map(parentFromText) : undefined,
-    wait: optionalText(form.wait),
+    after: after.length ? after.map(parentFromText) : undefined,
+    wait: after.length ? optionalText(form.wait) : undefined,
     tags: form.tags,
     metadata: optionalJson(form.metadata, "metadata", errors),
   });

@@ -12,6 +12,7 @@ import { confirmIfAtMostOnce } from "../components/confirmIfAtMostOnce";
 import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
 import { ParentFields } from "../dependencies/ParentFields";
+import { useParentSchedule } from "../dependencies/useParentSchedule";
 import { ParameterFields } from "../editor/ParameterFields";
 import { PolicyFields, policySummary, RetryFields, retrySummary } from "../editor/PolicyFields";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
@@ -20,7 +21,7 @@ import { ScheduleFields } from "../editor/ScheduleFields";
 import { TargetFields } from "../editor/TargetFields";
 import { Advanced, type Editor, EditResource, FormPage, NameInput, Section } from "../forms";
 import { jsonEqual } from "../lib/definition";
-import { type JobForm, NEW_JOB, scheduleFrom } from "../lib/form";
+import { type JobForm, NEW_JOB, newChildForm, scheduleFrom } from "../lib/form";
 import { describeRetention } from "../lib/retention";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
 import { TARGETS } from "../targets";
@@ -29,8 +30,15 @@ export default function EditorPage() {
   const { ref } = useParams();
   const [params] = useSearchParams();
   const original = ref ? undefined : (params.get("from") ?? undefined);
+  const parent = params.get("after") || undefined;
   return (
-    <EditResource resource={JOB} name={ref ?? original} blank={NEW_JOB} copy={!!original}>
+    <EditResource
+      resource={JOB}
+      name={ref ?? original}
+      blank={parent ? newChildForm(parent) : NEW_JOB}
+      variant={parent}
+      copy={!!original}
+    >
       {(editor) => <JobEditor editor={editor} title={original && `Duplicate ${original}`} />}
     </EditResource>
   );
@@ -38,13 +46,16 @@ export default function EditorPage() {
 
 function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?: string }) {
   const { form, set, stored } = editor;
-  const schedule = scheduleFrom(form);
-  const onDemand = form.schedule.kind === "on_demand";
-  const preview = useSchedulePreview(onDemand ? null : schedule);
-  const allowUnsavable = stored !== null && jsonEqual(schedule, scheduleFrom(editor.initial));
-  const errors = onDemand
-    ? editor.errors
-    : withPreviewErrors(editor.errors, preview, allowUnsavable);
+  const follows = form.schedule.kind === "after";
+  const hasOwnSchedule = !follows && form.schedule.kind !== "on_demand";
+  const inherited = useParentSchedule(follows ? form.after[0] : undefined);
+  const schedule = hasOwnSchedule ? scheduleFrom(form) : inherited;
+  const preview = useSchedulePreview(schedule);
+  const allowUnsavable =
+    follows || (stored !== null && jsonEqual(schedule, scheduleFrom(editor.initial)));
+  const errors = hasOwnSchedule
+    ? withPreviewErrors(editor.errors, preview, allowUnsavable)
+    : editor.errors;
   const channels = useQuery({ ...channelsQuery(), refetchInterval: false, retry: false });
   const { testCallUnavailable } = TARGETS[form.target.kind];
   const testCall = useMutation({
@@ -78,7 +89,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
       }
       aside={
         <>
-          {!onDemand && <SchedulePreview preview={preview} allowUnsavable={allowUnsavable} />}
+          {schedule && <SchedulePreview preview={preview} allowUnsavable={allowUnsavable} />}
           {testCall.data && <TestResult testCall={testCall.data} />}
           <JobRehearsal definition={editor.definition} saved={stored?.name ?? null} />
           {!testCall.data && !testCallUnavailable && <TestResult testCall={undefined} />}
@@ -104,6 +115,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           value={form.schedule}
           onChange={(change) => set({ schedule: { ...form.schedule, ...change } })}
           errors={errors}
+          parents={<ParentFields editor={editor} />}
         />
       </Section>
       <Section title="Target" plain>
@@ -124,13 +136,15 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           errors={errors}
         />
       </Advanced>
-      <Advanced
-        title="Dependencies"
-        summary={form.after.join(", ") || "None"}
-        open={form.after.length > 0}
-      >
-        <ParentFields editor={editor} />
-      </Advanced>
+      {hasOwnSchedule && (
+        <Advanced
+          title="Dependencies"
+          summary={form.after.join(", ") || "None"}
+          open={form.after.length > 0}
+        >
+          <ParentFields editor={editor} />
+        </Advanced>
+      )}
       <Advanced title="Retries" summary={retrySummary(form)} plain>
         <RetryFields form={form} set={set} errors={errors} />
       </Advanced>
