@@ -86,6 +86,14 @@ def test_headlines_begin_with_the_state_and_name_the_first_subject() -> None:
         assert texts.format_headline(notified) == words
 
 
+def test_the_cause_leads_the_message_about_children_that_joined_later() -> None:
+    cause = subject("orders", error="HTTP 500", since=NOW - HOUR)
+    child = subject("billing", trouble=Trouble.LATE, since=NOW, caused_by=(cause.id,))
+    grew = notice(NotificationType.GREW, cause, child)
+    assert texts.format_headline(grew) == "Down: orders and 1 more"
+    assert texts.body_text(grew).splitlines()[0].endswith("HTTP 500")
+
+
 def test_a_late_notice_tells_how_things_are_not_how_they_were() -> None:
     notified = notice(NotificationType.OPENED, closed_at=NOW, closing=Closing.BY_HAND)
     assert texts.format_headline(notified) == "Closed manually: nightly-import, after 10 min"

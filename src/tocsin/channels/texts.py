@@ -17,6 +17,7 @@ from tocsin.domain.alerts.incident import (
     Subject,
     SubjectKind,
     Trouble,
+    causes_first,
     measure_downtime,
 )
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
@@ -295,17 +296,15 @@ def _describe_failure(subject: Subject, notice: Notification) -> str:
 def subjects_to_list(notice: Notification, limit: int) -> tuple[Sequence[Subject], int]:
     """Return up to ``limit`` of an incident's jobs and monitors, and the number omitted.
 
-    Failing ones come first, led by jobs that a rule has paused. If the notification reports added
-    failures, the newest come first.
+    They are in the order of ``causes_first``. Among equals, jobs that a rule has paused come first,
+    and then the newest if the notification reports added failures.
     """
     incident, grew = notice.incident, notice.notification_type is NotificationType.GREW
-    ordered = sorted(
-        incident.subjects,
-        key=lambda one: (
-            one.recovered_at is not None,
-            not one.paused_by_rule,
-            -one.since if grew else 0,
-        ),
+    ordered = causes_first(
+        sorted(
+            incident.subjects,
+            key=lambda subject: (not subject.paused_by_rule, -subject.since if grew else 0),
+        )
     )
     return ordered[:limit], max(0, len(ordered) - limit) + incident.more
 

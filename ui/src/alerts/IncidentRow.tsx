@@ -14,6 +14,7 @@ import {
   describeCondition,
   formatDowntime,
   incidentTitle,
+  leadOfChain,
 } from "./format";
 import { Links } from "./Links";
 import { RetrySubject } from "./RetryJob";
@@ -75,7 +76,9 @@ export function IncidentActions({ incident }: { incident: IncidentOut }) {
   const [first] = incident.subjects;
   return (
     <div className="entry-actions">
-      {first && canRetry(first) && incident.down_count === 1 && <RetrySubject subject={first} />}
+      {first && canRetry(first) && (incident.down_count === 1 || leadOfChain(incident)) && (
+        <RetrySubject subject={first} />
+      )}
       {incident.acknowledged_at ? (
         <span className="dim">
           Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />

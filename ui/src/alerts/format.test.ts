@@ -1,6 +1,13 @@
 import { expect, it } from "vitest";
 import type { IncidentOut, SubjectOut } from "../api/schema";
-import { byUrgency, canRetry, describeCondition, formatDowntime, incidentTitle } from "./format";
+import {
+  byUrgency,
+  canRetry,
+  describeCondition,
+  formatDowntime,
+  incidentTitle,
+  leadOfChain,
+} from "./format";
 
 const NOW = Date.parse("2026-12-24T09:00:00Z");
 
@@ -24,6 +31,7 @@ const subject = (overrides: Partial<SubjectOut>): SubjectOut => ({
   definition_updated_at: null,
   recovered_at: null,
   set_aside: false,
+  caused_by: [],
   host: null,
   output: null,
   hint: null,
@@ -106,4 +114,20 @@ it("measures an open incident from its first failure, and a closed one as the se
   expect(formatDowntime(incident({ subjects }), NOW)).toBe("1d");
   const closed = { closed_at: "2026-12-24T08:59:01Z", downtime_ms: 42_000 };
   expect(formatDowntime(incident({ subjects, ...closed }), NOW)).toBe("42s");
+});
+
+describe("a job that its parent holds up", () => {
+  const load = subject({ id: "load" });
+  const report = subject({ id: "report", trouble: "missed", caused_by: ["load"] });
+
+  it("is not offered a retry, which would ignore the parent", () => {
+    expect([load, report].map(canRetry)).toEqual([true, false]);
+  });
+
+  it("makes the incident a chain, which its first job that is down leads", () => {
+    const recovered = { ...load, recovered_at: "2026-01-01T00:00:00Z" };
+    expect(leadOfChain({ subjects: [load, report] })).toBe(load);
+    expect(leadOfChain({ subjects: [report, recovered] })).toBe(report);
+    expect(leadOfChain({ subjects: [load, subject({ id: "other" })] })).toBeUndefined();
+  });
 });

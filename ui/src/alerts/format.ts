@@ -149,7 +149,20 @@ export function formatDowntime(incident: IncidentOut, now: number): string {
   return formatDuration(now - began);
 }
 
-/** Only failed and missed runs of jobs can be retried. Late or slow runs have already started. */
-export function canRetry({ kind, trouble }: Pick<SubjectOut, "kind" | "trouble">): boolean {
-  return kind === "job" && (trouble === "failed" || trouble === "missed");
+/**
+ * Only failed and missed runs of jobs can be retried. Late or slow runs have already started, and
+ * the retry of a blocked run would ignore its parents.
+ */
+export function canRetry({
+  kind,
+  trouble,
+  caused_by,
+}: Pick<SubjectOut, "kind" | "trouble"> & Partial<SubjectOut>): boolean {
+  return kind === "job" && !caused_by?.length && (trouble === "failed" || trouble === "missed");
+}
+
+/** The job whose failure or wait holds up others in an incident, or that waits itself. */
+export function leadOfChain({ subjects }: Pick<IncidentOut, "subjects">): SubjectOut | undefined {
+  const jobs = subjects.filter((subject) => subject.kind === "job" && !subject.recovered_at);
+  return jobs.some((job) => job.caused_by?.length) ? jobs[0] : undefined;
 }

@@ -9998,6 +9998,11 @@ export interface components {
          */
         SubjectOut: {
             /**
+             * Caused By
+             * @description Ids of what holds up a job, or of a monitor's parent; listed earlier.
+             */
+            caused_by: string[];
+            /**
              * Changed
              * @description When it was edited last, and by whom.
              */

@@ -7,7 +7,7 @@ export interface Cause {
   subjects: readonly SubjectOut[];
 }
 
-/** Groups the subjects that are down (or all, if none is) by cause, largest group first. */
+/** Groups the subjects that are down (or all, if none is) by cause, in the server's order. */
 export function causesOf(incident: Pick<IncidentOut, "subjects">): Cause[] {
   const down = incident.subjects.filter((subject) => subject.recovered_at === null);
   const groups = new Map<string, SubjectOut[]>();
@@ -18,9 +18,10 @@ export function causesOf(incident: Pick<IncidentOut, "subjects">): Cause[] {
     const key = JSON.stringify([subject.kind, subject.trouble, subject.error, detail]);
     groups.set(key, [...(groups.get(key) ?? []), subject]);
   }
-  return [...groups.values()]
-    .map((subjects) => ({ example: latestBy(subjects, "last_at") as SubjectOut, subjects }))
-    .sort((a, b) => b.subjects.length - a.subjects.length);
+  return [...groups.values()].map((subjects) => ({
+    example: latestBy(subjects, "last_at") as SubjectOut,
+    subjects,
+  }));
 }
 
 /** The subject with the latest value of a timestamp, if any has one. */

@@ -54,6 +54,10 @@ class SubjectOut(TypedDict):
         bool,
         Field(description="Whether a pause, correction or deletion removed it from the incident."),
     ]
+    caused_by: Annotated[
+        list[str],
+        Field(description="Ids of what holds up a job, or of a monitor's parent; listed earlier."),
+    ]
 
 
 class ActiveSilenceOut(TypedDict):

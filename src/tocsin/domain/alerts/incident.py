@@ -1,6 +1,6 @@
 """Incidents, which track jobs and monitors that fail for one cause until they recover."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from enum import StrEnum
 
@@ -111,6 +111,8 @@ class Subject:
     """Whether the alert ended by a pause, an edit or a deletion instead of a recovery."""
     joined: tuple[Millis, int] = (0, 0)
     """The incident's ``joined`` right after this job or monitor joined it."""
+    caused_by: tuple[str, ...] = ()
+    """The ids of the jobs and monitors that hold up a job's run, or of a monitor's parent."""
 
     @property
     def paused_by_rule(self) -> bool:
@@ -135,7 +137,7 @@ class Incident:
     cause: str
     """The grouping key, such as a target's host."""
     subjects: tuple[Subject, ...]
-    """The first jobs and monitors: those that are down, by failure time, then recovered ones."""
+    """The first jobs and monitors: in the order of ``causes_first`` and then by failure time."""
     more: int = 0
     """The number of jobs and monitors that are omitted from ``subjects``."""
     more_down: int = 0
@@ -170,6 +172,23 @@ class Incident:
     def down_count(self) -> int:
         """The number of the incident's jobs and monitors that are still down."""
         return len(self.down) + self.more_down
+
+
+def causes_first(subjects: Iterable[Subject]) -> list[Subject]:
+    """Order an incident's subjects: those that are down first, and each after its causes.
+
+    The first one gives the incident its title and error. The given order decides the rest.
+    """
+    ordered: list[Subject] = []
+    remaining = list(subjects)
+    while remaining:
+        ids = {subject.id for subject in remaining}
+        causes = [subject for subject in remaining if ids.isdisjoint(subject.caused_by)]
+        if not causes:
+            break  # Entries from before and after an edit of the parents can form a cycle.
+        ordered += causes
+        remaining = [subject for subject in remaining if not ids.isdisjoint(subject.caused_by)]
+    return sorted(ordered + remaining, key=lambda subject: subject.recovered_at is not None)
 
 
 def measure_downtime(

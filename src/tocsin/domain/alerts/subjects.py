@@ -82,6 +82,7 @@ class SubjectInfo:
             hint=signal.hint,
             execution_id=signal.execution_id,
             changed=self.changed,
+            caused_by=signal.blocked_by if self.parent is None else (self.parent,),
         )
         return self.refresh_subject(subject)
 

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from sqlalchemy import ColumnElement, Connection, Select, bindparam, func, or_, select, text, update
 
 from tocsin.domain.alerts.due_notifications import OutboxEntry, reconcile_outbox
+from tocsin.domain.alerts.incident import Subject, causes_first
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.instant import Millis
@@ -36,6 +37,9 @@ _FIRST_SUBJECTS = _SUBJECTS.order_by(
     incident_subjects.c.subject_id.not_in(bindparam("newest", expanding=True)),
     incident_subjects.c.subject_id,
 ).limit(MAX_LISTED_SUBJECTS)
+_NAMED_SUBJECTS = _SUBJECTS.where(
+    incident_subjects.c.subject_id.in_(bindparam("named", expanding=True))
+)
 _newer = incident_subjects.alias("newer")
 _RELAPSED = select(incident_subjects.c.incident_id, incident_subjects.c.subject_id).where(
     incident_subjects.c.incident_id.in_(bindparam("ids", expanding=True)),
@@ -65,7 +69,7 @@ def load_incidents(conn: Connection, ids: Collection[str]) -> list[IncidentState
 
 
 def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> list[IncidentView]:
-    """Load a capped list of each incident's jobs and monitors, unrecovered ones first."""
+    """Load a capped list of each incident's jobs and monitors, led by the cause."""
     small = [state.id for state in states if state.subjects <= MAX_LISTED_SUBJECTS]
     queries = [(_SUBJECTS, {"ids": part}) for part in sorted_chunks(small)]
     # The incident's own id keeps the list from being empty, which PostgreSQL could not type.
@@ -81,9 +85,25 @@ def load_incident_views(conn: Connection, states: Sequence[IncidentState]) -> li
     views = []
     for state in states:
         subjects = SUBJECT.load_readable(rows[state.id])
-        subjects.sort(key=lambda one: (one.recovered_at is not None, one.since, one.id))
-        views.append(IncidentView(state=state, subjects=subjects))
+        if state.subjects > MAX_LISTED_SUBJECTS:
+            subjects = _include_causes(conn, state.id, subjects)
+        subjects.sort(key=lambda subject: (subject.since, subject.id))
+        views.append(IncidentView(state=state, subjects=causes_first(subjects)))
     return views
+
+
+def _include_causes(conn: Connection, incident_id: str, listed: list[Subject]) -> list[Subject]:
+    """Replace the end of a large incident's capped list with the causes that it has omitted."""
+    causes: list[Subject] = []
+    seen, found = {subject.id for subject in listed}, listed
+    while named := {cause for subject in found for cause in subject.caused_by} - seen:
+        seen |= named
+        rows = conn.execute(_NAMED_SUBJECTS, {"ids": [incident_id], "named": sorted(named)})
+        found = SUBJECT.load_readable(row.data for row in rows)
+        causes = found + causes
+    if not causes:
+        return listed
+    return causes_first(causes + listed)[:MAX_LISTED_SUBJECTS]
 
 
 def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> list[IncidentView]:
