@@ -37,4 +37,6 @@ def test_parameters_and_the_trigger_url(visit: VisitFactory) -> None:
         dialog.get_by_label("customer").fill("42")
         dialog.get_by_role("button", name="Trigger", exact=True).click()
         page.get_by_role("link", name="View execution").click()
-        expect(page.get_by_text("customer=42")).to_be_visible()
+        expect(
+            page.get_by_role("region", name="Details").get_by_text("customer=42")
+        ).to_be_visible()

@@ -55,7 +55,7 @@ def test_list_shows_a_table_that_fits(
     )
     assert api.tocsin("executions", "list") == 0
     lines = capsys.readouterr().out.splitlines()
-    assert lines[0].split() == ["ID", "JOB", "SCHEDULED", "RESULT", "ATTEMPTS", "TOOK"]
+    assert lines[0].split() == ["ID", "JOB", "PERIOD", "RESULT", "ATTEMPTS", "TOOK"]
     assert max(map(len, lines)) <= 110
     for line, text in zip(
         lines[1:],
@@ -65,6 +65,23 @@ def test_list_shows_a_table_that_fits(
     ):  # fmt: skip
         assert line.startswith(EXECUTION_ID)
         assert text[:15] in line
+
+
+@pytest.mark.parametrize("width", [80, 200])
+def test_list_and_show_give_the_period_and_parameters_of_a_backfill(
+    api: FakeApi, capsys: Captured, monkeypatch: pytest.MonkeyPatch, width: int
+) -> None:
+    monkeypatch.setenv("COLUMNS", str(width))
+    run = an_execution(original_fire_time="2024-03-09T12:00:00Z", params={"region": "eu"})
+    api.on("GET", "/executions", page(run))
+    api.on("GET", "/executions/e", run)
+    assert api.tocsin("executions", "list") == 0
+    _, *lines = capsys.readouterr().out.splitlines()
+    assert max(map(len, lines)) <= width
+    assert " 2024-03-" in lines[0]
+    assert lines[-1].endswith("  region=eu")
+    assert api.tocsin("executions", "show", "e") == 0
+    assert "Period        2024-03-09T12:00:00Z" in capsys.readouterr().out
 
 
 def test_list_passes_its_filters_on(api: FakeApi) -> None:

@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import {
   byUrgency,

@@ -11,6 +11,7 @@ import { awaitsParents, unmetNames } from "../dependencies/parents";
 import { beganBetween, NO_BANDS } from "../lib/bands";
 import { describeReason, explainError, shownState, triggerLabel } from "../lib/labels";
 import { hrefOf } from "../lib/namespace";
+import { formatParams, periodOf } from "../lib/runs";
 import { count } from "../lib/text";
 import { formatMillis } from "../lib/time";
 import { Bands, BandsAbove, BandsBelow } from "./Bands";
@@ -217,7 +218,7 @@ function HeaderRow({ grid, withJob, sticky }: { grid: string; withJob: boolean; 
       >
         <span role="columnheader">Result</span>
         {withJob && <span role="columnheader">Job</span>}
-        <span role="columnheader">Scheduled</span>
+        <span role="columnheader">Period</span>
         {!withJob && <span role="columnheader">Trigger</span>}
         <span role="columnheader" className="right">
           Start delay
@@ -277,11 +278,11 @@ function PhoneCells({ execution, withJob }: RowProps) {
           <NameLink className="strong" name={execution.job_name} href={href} />
         ) : (
           <a className="name cut strong" href={href}>
-            <ClockTime at={execution.fire_time} />
+            <ClockTime at={periodOf(execution)} />
           </a>
         )}
         <span className="dim cut small" style={{ display: "block" }}>
-          {withJob && <ClockTime at={execution.fire_time} />} {detailsText(execution)}
+          {withJob && <ClockTime at={periodOf(execution)} />} <Details execution={execution} />
         </span>
       </div>
       <div className="right" role="cell">
@@ -313,7 +314,7 @@ function Cells({ execution, withJob }: RowProps) {
       )}
       <span role="cell">
         <a href={to} className="name num" tabIndex={-1}>
-          <ClockTime at={execution.fire_time} />
+          <ClockTime at={periodOf(execution)} />
         </a>
       </span>
       {!withJob && (
@@ -330,9 +331,33 @@ function Cells({ execution, withJob }: RowProps) {
       <span className={`right num${execution.attempt_count > 1 ? " tone-warn" : ""}`} role="cell">
         {execution.attempt_count || "–"}
       </span>
-      <span className="cut dim" role="cell" data-tip={execution.error ?? undefined}>
-        {detailsText(execution)}
+      <span
+        className="cut dim"
+        role="cell"
+        data-tip={
+          [formatParams(execution), execution.error].filter(Boolean).join("\n") || undefined
+        }
+      >
+        <Details execution={execution} />
       </span>
+    </>
+  );
+}
+
+/** A run's parameters and result. If it is for a past period, also when it was requested. */
+function Details({ execution }: { execution: ExecutionOut }) {
+  const params = formatParams(execution);
+  const result = detailsText(execution);
+  return (
+    <>
+      {params && <span className="run-params">{params}</span>}
+      {params && result && " · "}
+      {result}
+      {execution.original_fire_time && (
+        <>
+          {(params || result) && " · "}requested <ClockTime at={execution.fire_time} />
+        </>
+      )}
     </>
   );
 }

@@ -6,6 +6,7 @@ import type { JobOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { statusDisplay } from "../lib/labels";
+import { periodOf } from "../lib/runs";
 import { ParentResults, WaitDeadline } from "./ParentWait";
 import { awaitsParents, parentPage } from "./parents";
 
@@ -32,7 +33,7 @@ export function JobDependencies({ job }: { job: JobOut }) {
           title="Waiting run"
           aside={
             <Link className="link" to={`/executions/${execution.id}`}>
-              <ClockTime at={execution.fire_time} />
+              <ClockTime at={periodOf(execution)} />
             </Link>
           }
         >

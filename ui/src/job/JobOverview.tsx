@@ -15,6 +15,7 @@ import { ClockTime, RelTime } from "../components/Time";
 import { JobDependencies } from "../dependencies/JobDependencies";
 import { outcomeLabel, stateDisplay, statusDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
+import { formatParams, periodOf } from "../lib/runs";
 import { count, percent } from "../lib/text";
 import { clockTime, exactTime, formatDay, formatMillis, offsetName } from "../lib/time";
 import { oneOf, useUrlState } from "../lib/useUrlState";
@@ -284,10 +285,10 @@ function RecentExecutions({ job }: { job: JobOut }) {
             <li key={execution.id}>
               <StateMark state={execution.state} />
               <Link className="name" to={`/executions/${execution.id}`}>
-                <ClockTime at={execution.fire_time} />
+                <ClockTime at={periodOf(execution)} />
               </Link>
               <span className="dim cut">
-                {outcomeLabel(execution)}
+                {[formatParams(execution), outcomeLabel(execution)].filter(Boolean).join(" · ")}
                 {execution.attempt_count > 1 ? ` · ${execution.attempt_count} attempts` : ""}
               </span>
               <span className="end num">{formatMillis(execution.duration_ms)}</span>

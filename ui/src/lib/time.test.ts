@@ -25,6 +25,7 @@ describe("times in a zone", () => {
   it("include the date unless it is today", () => {
     expect(shortTime(NOW - 3_600_000, "UTC", NOW)).toBe("11:00:00");
     expect(shortTime(NOW - 13 * 3_600_000, "UTC", NOW)).toBe("Thu 26 Nov, 23:00");
+    expect(shortTime(Date.parse("2024-03-09T03:00:00Z"), "UTC", NOW)).toBe("9 Mar 2024, 03:00");
     expect(clockTime(Date.parse("2026-11-27T00:00:00Z"), "UTC")).toBe("00:00:00");
     expect(dateOf(Date.parse("2026-11-27T23:30:00Z"), "Asia/Tokyo")).toBe("2026-11-28");
   });

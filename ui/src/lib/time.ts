@@ -60,10 +60,13 @@ export function dateOf(at: number, zone: string): string {
   return `${p.year}-${p.month}-${p.day}`;
 }
 
-/** `14:03:05` for today, `Fri 27 Nov, 14:03` for any other day. */
+/** `14:03:05` for today, `Fri 27 Nov, 14:03` for other days, and `9 Mar 2024, 14:03` for far ones. */
 export function shortTime(at: number, zone: string, now: number): string {
   if (dateOf(at, zone) === dateOf(now, zone)) return clockTime(at, zone);
-  return `${formatDay(at, zone)}, ${clockTime(at, zone, false)}`;
+  const [weekday, ...date] = formatDay(at, zone).split(" ");
+  const isFar = Math.abs(now - at) > YEAR / 2;
+  const day = isFar ? [...date, dateParts(at, zone).year] : [weekday, ...date];
+  return `${day.join(" ")}, ${clockTime(at, zone, false)}`;
 }
 
 /** `3m`, `2h 5m`, `4d 3h`, `5mo`, `4y 1mo`: at most two units, rounded down. */

@@ -22,6 +22,7 @@ import { Output } from "../execution/Output";
 import { Statistics } from "../execution/Statistics";
 import { describeReason, shownState, stateDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
+import { formatParams, periodOf } from "../lib/runs";
 import { capitalize, count } from "../lib/text";
 import { exactTime } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
@@ -80,8 +81,10 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
             </span>
           </h1>
           <div className="dim">
-            {exactTime(Date.parse(execution.fire_time), zone)} ·{" "}
+            {exactTime(Date.parse(periodOf(execution)), zone)} ·{" "}
+            {execution.original_fire_time && "requested "}
             <RelTime at={execution.fire_time} />
+            {execution.params && <div className="cut">{formatParams(execution)}</div>}
           </div>
         </div>
         <Actions execution={execution} />
@@ -187,14 +190,10 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   </Link>{" "}
                   <span className="dim">version {execution.job_version}</span>
                 </dd>
-                {execution.original_fire_time && (
-                  <>
-                    <dt>For the period</dt>
-                    <dd>
-                      <ClockTime at={execution.original_fire_time} />
-                    </dd>
-                  </>
-                )}
+                <dt>Period</dt>
+                <dd>
+                  <ClockTime at={periodOf(execution)} />
+                </dd>
                 <dt>Due</dt>
                 <dd>
                   <ClockTime at={execution.due} />

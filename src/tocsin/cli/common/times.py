@@ -5,7 +5,7 @@ import time
 from datetime import UTC, datetime, timedelta, tzinfo
 
 from tocsin.domain.duration import parse_duration
-from tocsin.domain.instant import Millis, format_instant, parse_instant
+from tocsin.domain.instant import DAY, Millis, format_instant, parse_instant
 from tocsin.domain.schedule.zone_rules import local_rules
 
 _RELATIVE = re.compile(r"(?:in\s+|\+\s*)(.+)", re.IGNORECASE)
@@ -89,6 +89,13 @@ def format_relative_time(instant: str | None, now: Millis) -> str:
         return "now"
     span = format_time_span(distance)
     return f"in {span}" if distance > 0 else f"{span} ago"
+
+
+def format_short_time(instant: str, now: Millis) -> str:
+    """Format a timestamp in local time: ``21 Dec 03:00``, with the year if that is unclear."""
+    at = parse_instant(instant)
+    moment = datetime.fromtimestamp(at / 1_000, UTC).astimezone()
+    return f"{moment:%d %b %H:%M}" if abs(at - now) < 180 * DAY else f"{moment:%Y-%m-%d %H:%M}"
 
 
 def format_in_zone(instant: str, zone: tzinfo | None) -> str:

@@ -106,7 +106,8 @@ class ListTable:
     """A borderless table that fits the terminal's width.
 
     If the table is too wide, the columns named in ``flexible`` are shortened. If it is still too
-    wide, those named in ``spare`` are hidden. Both lists are processed in order.
+    wide, those named in ``spare`` are hidden. Both lists are processed in order. Before that, the
+    column ``below`` moves to a line under each row. It is omitted if it is empty.
     """
 
     def __init__(
@@ -115,8 +116,10 @@ class ListTable:
         flexible: Sequence[str] = (),
         spare: Sequence[str] = (),
         right: Sequence[str] = (),
+        below: str | None = None,
     ) -> None:
         self._columns = columns
+        self._below = None if below is None else columns.index(below)
         self._flexible = [columns.index(name) for name in flexible]
         self._spare = [columns.index(name) for name in spare]
         self._right = right
@@ -136,9 +139,13 @@ class ListTable:
         header = tuple(Text(name, style="bold") for name in self._columns)
         out.print(self._render_row(header, widths), soft_wrap=True)
         columns = (self._lines_of_cells(index, width) for index, width in enumerate(widths))
-        for row in zip(*columns, strict=True):
+        for cells, row in zip(self._rows, zip(*columns, strict=True), strict=True):
             for line in zip_longest(*row, fillvalue=""):
                 out.print(self._render_row(line, widths), soft_wrap=True)
+            if self._below is not None and not widths[self._below] and cells[self._below]:
+                moved = Text(f"  {single_line(str(cells[self._below]))}", style="dim")
+                moved.truncate(out.width, overflow="ellipsis")
+                out.print(moved, soft_wrap=True)
 
     def _lines_of_cells(self, column: int, width: int) -> list[Cells]:
         """Return the lines of each cell in a column. Only a name can have more than one."""
@@ -168,6 +175,10 @@ class ListTable:
         widths = [
             max(map(_cell_width, column)) for column in zip(self._columns, *self._rows, strict=True)
         ]
+        if (below := self._below) is not None:
+            too_wide = sum(widths) + 2 * (len(widths) - 1) > available
+            if too_wide or not any(row[below] for row in self._rows):
+                widths[below] = 0
         fitting, excess = self._shrink_columns(widths, available, PREFERRED_MIN_WIDTH)
         for spare in self._spare:
             if excess <= 0:

@@ -19,7 +19,7 @@ from tocsin.cli.common.parameters import (
     complete_choices,
     note_body,
 )
-from tocsin.cli.common.times import format_elapsed, format_relative_time
+from tocsin.cli.common.times import format_elapsed, format_relative_time, format_short_time
 from tocsin.cli.display.output import (
     Cells,
     Item,
@@ -94,19 +94,24 @@ def list_executions(
     }
 
     def format_row(execution: Item, now: int) -> Cells:
+        period = format_relative_time(execution["fire_time"], now)
+        if past := execution.get("original_fire_time"):
+            period = format_short_time(past, now)
         return (
             execution["id"],
             execution["job_name"],
-            format_relative_time(execution["fire_time"], now),
+            period,
             format_outcome(execution, now),
             (execution.get("latest_attempt") or {}).get("host") or "",
             str(execution.get("attempt_count") or ""),
             format_elapsed(execution.get("duration_ms")),
+            ", ".join(f"{name}={value}" for name, value in execution.get("params", {}).items()),
         )
 
     table = ListTable(
-        "ID", "JOB", "SCHEDULED", "RESULT", "HOST", "ATTEMPTS", "TOOK",
+        "ID", "JOB", "PERIOD", "RESULT", "HOST", "ATTEMPTS", "TOOK", "PARAMETERS",
         flexible=("JOB", "RESULT"), spare=("HOST", "ATTEMPTS", "TOOK"), right=("ATTEMPTS", "TOOK"),
+        below="PARAMETERS",
     )  # fmt: skip
     list_items(
         server, "/executions", params, table, format_row,

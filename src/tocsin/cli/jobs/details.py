@@ -130,7 +130,10 @@ def print_execution(execution: Item) -> None:
     table = DetailView()
     table.add("Id", str(execution.get("id")))
     table.add("Job", str(execution.get("job_id")))
-    table.add("Scheduled", format_timestamp(execution.get("fire_time"), now))
+    period = execution.get("original_fire_time")
+    table.add("Period", format_timestamp(period or execution.get("fire_time"), now))
+    if period:
+        table.add("Requested", format_timestamp(execution.get("fire_time"), now))
     if execution.get("due") != execution.get("fire_time"):
         table.add("Due", format_timestamp(execution.get("due"), now))
     trigger = {
@@ -141,8 +144,6 @@ def print_execution(execution: Item) -> None:
     }
     trigger_name = str(execution.get("trigger"))
     table.add("Triggered by", trigger.get(trigger_name, trigger_name))
-    if period := execution.get("original_fire_time"):
-        table.add("For the period", format_timestamp(period, now))
     if since := execution.get("since"):
         table.add("Window from", format_timestamp(since, now))
     for index, (name, value) in enumerate(execution.get("params", {}).items()):
