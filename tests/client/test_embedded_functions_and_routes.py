@@ -171,6 +171,7 @@ async def test_a_function_gets_its_parameters(database: str) -> None:
 
     @scheduled(on_demand=True, params={"customer": {}, "days": {"default": 7}})
     def export(customer: str, call: tocsin.Received) -> None:
+        assert call.period == call.fire_time
         calls.append((customer, call.params))
 
     async with Node(database=database) as node:

@@ -165,6 +165,7 @@ def test_in_each_framework_a_failure_is_tried_again_and_a_repeat_is_dropped(
             assert http.post(url, headers=signed(KEY)).status_code == 401
         _, call = calls
         assert (call.id, call.job, call.fire_time) == (ended.id, name, ended.fire_time)
+        assert call.period == ended.fire_time
         assert call.json() == {"in": "Köln"}
 
 

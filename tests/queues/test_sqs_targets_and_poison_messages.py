@@ -68,6 +68,14 @@ def wait_empty(sqs, url):
     wait_until(lambda: depth(sqs, url) == 0, "the queue is empty", poll=0.2)
 
 
+def test_message_has_the_period_if_its_headers_leave_room(node, sqs):
+    url = create(sqs, "periods")
+    headers = {f"a{n}": "x" for n in range(5)}
+    run(node, {"sqs": url, "credential": "aws", "headers": headers, "body": [1]}, name="periods")
+    [attributes] = [message["MessageAttributes"] for message in receive(sqs, url)]
+    assert attributes["Tocsin-Period"] == attributes["Tocsin-Fire-Time"]
+
+
 def test_message_has_its_body_and_attributes(node, sqs):
     url = create(sqs, "orders")
     headers = {f"a{n}": "{{ job_name }}" for n in range(6)}

@@ -61,6 +61,8 @@ class Received:
     body: bytes
     params: dict[str, str] = field(default_factory=dict, compare=False, kw_only=True)
     """The job's parameters, in an embedded function. A URL receives them through placeholders."""
+    period: datetime | None = field(default=None, compare=False)
+    """The fire time before a calendar moved it."""
     _seen: _Store = field(default=None, repr=False, compare=False)
     _report_url: str | None = field(default=None, repr=False, compare=False)
 
@@ -215,18 +217,23 @@ def _verify_signature(
     ]
     if not any(hmac.compare_digest(one, part) for one in expected for part in signatures.split()):
         raise BadSignature("the call was signed with another key, or its body was changed")
-    attempt, fire_time = lowered.get("tocsin-attempt", ""), None
-    with suppress(ValueError):
-        fire_time = datetime.fromisoformat(lowered.get("tocsin-fire-time", ""))
+    attempt = lowered.get("tocsin-attempt", "")
     return Received(
         id=call_id,
         job=lowered.get("tocsin-job-name", ""),
-        fire_time=fire_time,
+        fire_time=_parse_time(lowered.get("tocsin-fire-time", "")),
+        period=_parse_time(lowered.get("tocsin-period", "")),
         attempt=int(attempt) if _NUMBER.fullmatch(attempt) else 1,
         body=body,
         _seen=seen,
         _report_url=lowered.get("tocsin-report-url"),
     )
+
+
+def _parse_time(text: str) -> datetime | None:
+    with suppress(ValueError):
+        return datetime.fromisoformat(text)
+    return None
 
 
 def _record_call_id(seen: _Store, call_id: str) -> bool | Awaitable[bool]:

@@ -149,13 +149,17 @@ def standard_headers(execution: Execution, number: int, now: Millis) -> str:
     was saved.
     """
     execution_id = execution.id
+    period = fire_time = format_fire_time(execution.logical_time)
+    if execution.context is not None:  # Saves two calls for an ordinary run.
+        period = format_fire_time(execution.nominal_time)
     return (
         f"webhook-id: {execution_id}\r\n"
         f"webhook-timestamp: {now // 1_000}\r\n"
         f"Idempotency-Key: {execution_id}\r\n"
         f"Tocsin-Job-Id: {execution.job_id}\r\n"
         f"Tocsin-Job-Name: {execution.job_name}\r\n"
-        f"Tocsin-Fire-Time: {format_fire_time(execution.logical_time)}\r\n"
+        f"Tocsin-Fire-Time: {fire_time}\r\n"
+        f"Tocsin-Period: {period}\r\n"
         f"Tocsin-Attempt: {number}\r\n"
         f"traceparent: {traceparent(execution_id, number)}\r\n"
     )

@@ -115,10 +115,11 @@ BACKFILL = Feature(4, "backfill")
 CHANNEL_SECRETS = Feature(4, "channel", "settings")
 """References to secrets, which a node of an older format would send as text."""
 
-RUN_PLACEHOLDERS = Feature(4, "job", "target=fire_date or since")
-"""Placeholders that a node of an older format cannot render."""
-
-_RUN_PLACEHOLDER = re.compile(r"(?<!\{)(?:\{{4})*\{\{\s*(?:fire_date|since)")
+PLACEHOLDERS = {
+    Feature(4, "job", "target=fire_date or since"): "fire_date|since",
+    Feature(5, "job", "target=period_date"): "period_date",
+}
+"""Placeholders that a node of an older format cannot render, with a pattern for their names."""
 
 COMPONENT_INCIDENT = Feature(4, "incident", "subjects.kind=component")
 """Such an incident is not opened until every node can read it."""
@@ -144,14 +145,16 @@ def added_features(
         and feature.is_used(definition)
         and (previous is None or not feature.is_used(previous))
     ]
-    if resource == "job" and _has_run_placeholder(definition) > _has_run_placeholder(previous):
-        added.append(RUN_PLACEHOLDERS)
+    if resource == "job" and "{{" in (target := str(definition.get("target"))):
+        before = str(previous and previous.get("target"))
+        for feature, names in PLACEHOLDERS.items():
+            if _has_placeholder(target, names) and not _has_placeholder(before, names):
+                added.append(feature)
     return added
 
 
-def _has_run_placeholder(job: Mapping[str, Any] | None) -> bool:
-    text = "" if job is None else str(job.get("target"))
-    return "{{" in text and _RUN_PLACEHOLDER.search(text) is not None
+def _has_placeholder(text: str, names: str) -> bool:
+    return re.search(r"(?<!\{)(?:\{{4})*\{\{\s*" + f"(?:{names})", text) is not None
 
 
 def _matches(definition: Mapping[str, Any], selector: str, default: object) -> bool:

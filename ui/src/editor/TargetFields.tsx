@@ -8,6 +8,7 @@ const PLACEHOLDERS = [
   "fire_time_s",
   "fire_date",
   "fire_date-1",
+  "period_date",
   "since",
   "param.NAME",
   "execution_id",

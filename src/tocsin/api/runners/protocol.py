@@ -21,7 +21,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
-from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.calls.placeholder_values import format_fire_time, placeholder_values
 from tocsin.domain.calls.placeholders import Template
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import DAY, SECOND
@@ -249,6 +249,7 @@ def _command_json(taken: TakenRun) -> dict[str, object]:
     return {
         "id": run_id(taken.run.attempt),
         **{name: values[name] for name in ("execution_id", "job_id", "job_name", "fire_time")},
+        "period": format_fire_time(taken.run.execution.nominal_time),
         "not_before_ms": taken.run.execution.logical_time,
         "attempt": number,
         "command": target.command,

@@ -15,7 +15,7 @@ from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.extras import is_installed
 from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.domain.secrets.value_masking import Mask
-from tocsin.domain.targets.sqs import STANDARD_ATTRIBUTES, SqsTarget
+from tocsin.domain.targets.sqs import MAX_ATTRIBUTES, STANDARD_ATTRIBUTES, SqsTarget
 from tocsin.engine.caller_port import NotStarted
 from tocsin.store.port import Claim
 
@@ -61,6 +61,8 @@ class SqsExecutor(Executor):
 
 def _send_parameters(target: SqsTarget, message: Message, job_id: str) -> dict[str, Any]:
     standard = {name: message.standard_headers[name] for name in STANDARD_ATTRIBUTES}
+    if len(message.headers) < MAX_ATTRIBUTES:
+        standard["Tocsin-Period"] = message.standard_headers["Tocsin-Period"]
     parameters = {
         "MessageBody": message.body.decode(),
         "MessageAttributes": {

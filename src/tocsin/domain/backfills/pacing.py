@@ -12,7 +12,7 @@ from tocsin.domain.backfills.model import Backfill, BackfillState, Wait, cancel,
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.executions.model import Execution, State, TriggerKind, execution_id
-from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.run_context import update_context, with_nominal_time
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus, Overlap
 from tocsin.domain.pools.model import PoolLoad
@@ -215,5 +215,9 @@ def _build_run(backfill: Backfill, job: Job, period: Millis, now: Millis) -> Exe
         lane=job.spec.lane,
         exact=job.spec.claim_when_due,
         original_fire_time=period,
-        context=update_context(None, params=backfill.params, for_children=backfill.for_children),
+        context=with_nominal_time(
+            update_context(None, params=backfill.params, for_children=backfill.for_children),
+            job.spec.schedule,
+            period,
+        ),
     )

@@ -3,7 +3,7 @@
 from datetime import timedelta
 from functools import lru_cache
 
-from tocsin.domain.calls.placeholders import FIRE_DATE, PARAM, SINCE_NAMES
+from tocsin.domain.calls.placeholders import DATE_NAMES, PARAM, SINCE_NAMES
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.executions.since_windows import period_start
@@ -29,9 +29,11 @@ class RunValues(dict[str, str]):
         context = execution.context or NO_CONTEXT
         if name.startswith(PARAM):
             return with_defaults(spec.params, context.params)[name.removeprefix(PARAM)]
-        if name.startswith(FIRE_DATE):
-            local = to_local_datetime(execution.logical_time, spec.schedule.timezone)
-            return str(local.date() + timedelta(days=int(name.removeprefix(FIRE_DATE) or 0)))
+        if name.startswith(DATE_NAMES):
+            which, _, offset = name.partition("_date")
+            at = execution.nominal_time if which == "period" else execution.logical_time
+            local = to_local_datetime(at, spec.schedule.timezone)
+            return str(local.date() + timedelta(days=int(offset or 0)))
         if name not in SINCE_NAMES:
             raise KeyError(name)
         since = context.since

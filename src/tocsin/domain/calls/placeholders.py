@@ -13,13 +13,13 @@ from urllib.parse import quote
 
 from tocsin.domain.value import Json
 
-FIRE_DATE = "fire_date"
-"""May be followed by an offset in days, as in ``fire_date-1``."""
+DATE_NAMES = ("fire_date", "period_date")
+"""Each may be followed by an offset in days, as in ``fire_date-1``."""
 
 SINCE_NAMES = ("since", "since_ms", "since_s")
 
 NAMES = (
-    *("fire_time", "fire_time_ms", "fire_time_s", FIRE_DATE, *SINCE_NAMES),
+    *("fire_time", "fire_time_ms", "fire_time_s", *DATE_NAMES, *SINCE_NAMES),
     *("execution_id", "job_id", "job_name", "attempt"),
 )
 """All placeholder names, except secrets and parameters."""
@@ -40,7 +40,9 @@ _TOKEN = re.compile(r"\{\{\{\{|\{\{\s*([^{}]*?)\s*\}\}|\{\{")
 _SECRET_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,99}")
 SECRET_REFERENCE = re.compile(rf"\{{\{{\s*secret\.({_SECRET_NAME.pattern})\s*\}}\}}")
 """Matches a secret's placeholder, and captures the name."""
-_DATE_OR_PARAM = re.compile(rf"{FIRE_DATE} ?[+-] ?[0-9]{{1,4}}|param\.{PARAM_NAME.pattern}")
+_DATE_OR_PARAM = re.compile(
+    rf"(?:{'|'.join(DATE_NAMES)}) ?[+-] ?[0-9]{{1,4}}|param\.{PARAM_NAME.pattern}"
+)
 _BEFORE_PATH = re.compile(r"[^:/?#]*://[^/?#]*[/?#]")
 
 
@@ -258,7 +260,7 @@ def _unknown_placeholder_message(name: str) -> str:
             f"has {{{{ {name[:64]} }}}}, an invalid secret name; use a letter, then up to 99 "
             "letters, digits, _ and -"
         )
-    if name.startswith(FIRE_DATE) and re.search("[+-]", name):
+    if name.startswith(DATE_NAMES) and re.search("[+-]", name):
         return (
             f"has {{{{ {name[:64]} }}}}; the offset is a number of days up to 9999, "
             "as in {{ fire_date-1 }}"

@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.run_context import with_nominal_time
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobSpec, MisfirePolicy, Overlap
 from tocsin.domain.schedule.jitter_and_bounds import MAX_GRACE, MIN_GRACE
@@ -198,6 +199,7 @@ def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan |
         lane=lane,
         exact=exact,
         owner=window.owner,
+        context=None if schedule.days is None else with_nominal_time(None, schedule, fire_at),
     )
     return FirePlan(
         job_id=job_id,
@@ -406,4 +408,5 @@ def _scheduled_execution(job: Job, fire_time: Millis, due: Millis, state: State)
         state=state,
         lane=job.spec.lane,
         exact=job.spec.claim_when_due,
+        context=with_nominal_time(None, job.spec.schedule, fire_time),
     )

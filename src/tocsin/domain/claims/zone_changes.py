@@ -9,6 +9,7 @@ from tocsin.domain.schedule.cron_next_fire_and_dst import cron_times
 from tocsin.domain.schedule.description_hours import clock_changes
 from tocsin.domain.schedule.filtered_times import filtered_times
 from tocsin.domain.schedule.oncalendar import calendar_times
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.domain.schedule.zone_rules import ZoneRules
 from tocsin.domain.schedule.zones import ZoneOffsets, active_rules, set_rules, zone_offsets
 
@@ -20,6 +21,7 @@ def activate_zone_rules(rules: ZoneRules) -> None:
     calendar_times.cache_clear()
     filtered_times.cache_clear()
     clock_changes.cache_clear()
+    newest_at_or_before.cache_clear()
 
 
 class TimerReplanner:

@@ -194,6 +194,11 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
         return self.fire_time if self.retry_of is None else fire_time_from_id(self.retry_of)
 
     @property
+    def nominal_time(self) -> Millis:
+        """The ``logical_time`` before a calendar moved it."""
+        return (self.context and self.context.nominal_time) or self.logical_time
+
+    @property
     def first_started_attempt(self) -> Attempt | None:
         """The first attempt whose work began; lateness and duration are measured from it."""
         for attempt in self.attempts:

@@ -7,6 +7,8 @@ from msgspec.structs import replace
 
 from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.instant import Millis
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.nominal_times import nominal_time
 from tocsin.domain.value import Value
 
 
@@ -26,6 +28,8 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether a run has its own body or parameters, and so does not cover its window or period."""
     for_children: bool = False
     """Whether children accept the run even if it is partial, as after an edit of a default."""
+    nominal_time: Millis | None = None
+    """The time that ``when_closed`` moved the period from. Later edits and retries keep it."""
 
 
 NO_CONTEXT = RunContext()
@@ -37,6 +41,15 @@ def update_context(context: RunContext | None, **values: Any) -> RunContext | No
     """Return a context with some fields replaced, or ``None`` if it would be empty."""
     updated = replace(context or NO_CONTEXT, **values)
     return None if updated == NO_CONTEXT else updated
+
+
+def with_nominal_time(
+    context: RunContext | None, schedule: Schedule, period: Millis
+) -> RunContext | None:
+    """Return the context of a new run for a period, with its nominal time if it was moved."""
+    if schedule.days is None or (nominal := nominal_time(schedule, period)) == period:
+        return context
+    return update_context(context, nominal_time=nominal)
 
 
 def context_to_text(context: RunContext | None) -> str | None:

@@ -16,6 +16,9 @@ EXAMPLE_URL = "https://sqs.eu-west-1.amazonaws.com/123456789012/orders"
 STANDARD_ATTRIBUTES = ("Idempotency-Key", "Tocsin-Job-Name", "Tocsin-Fire-Time", "traceparent")
 """The standard headers that are sent as message attributes, of which SQS allows only ten."""
 
+MAX_ATTRIBUTES = 10 - len(STANDARD_ATTRIBUTES)
+"""How many headers a job can add. ``Tocsin-Period`` is sent only if they leave room for it."""
+
 
 class SqsTarget(MessageTarget, frozen=True, kw_only=True):
     """A message to a standard or FIFO queue. Headers become message attributes."""

@@ -209,6 +209,7 @@ def _bind_call_argument(
         id=execution.id,
         job=execution.job_name,
         fire_time=datetime.fromtimestamp(execution.logical_time / 1_000, UTC),
+        period=datetime.fromtimestamp(execution.nominal_time / 1_000, UTC),
         attempt=len(execution.attempts) + 1,
         body=body,
         params=params,

@@ -45,7 +45,7 @@ def describe_trigger(execution: Execution) -> Json:
     details: dict[str, Json] = {"execution": execution.id}
     if execution.original_fire_time is not None:
         details["fire_time"] = format_instant(execution.original_fire_time)
-    if execution.context is not None:
+    if execution.context is not None and execution.context.params:
         details["params"] = mask_sensitive(execution.context.params)
     return details
 
@@ -65,5 +65,6 @@ def retry_context(before: Execution, job: Job) -> RunContext | None:
         None,
         params=params or None,
         since=context.since,
+        nominal_time=context.nominal_time,
         for_children=context.for_children or had_defaults,
     )

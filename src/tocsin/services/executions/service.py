@@ -22,6 +22,7 @@ from tocsin.domain.executions.model import (
     TriggerKind,
 )
 from tocsin.domain.executions.output import OutputChunk
+from tocsin.domain.executions.run_context import with_nominal_time
 from tocsin.domain.formats import PAST_TRIGGER
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
@@ -226,7 +227,8 @@ class ExecutionService(AuditedService[_Store]):
         if (text := request.get("fire_time")) is not None:
             past = read_past_time(text, job.spec.schedule, now)
             (await UpgradeGuard.load(self._store, now)).require([PAST_TRIGGER])
-            execution = replace(execution, original_fire_time=past)
+            context = with_nominal_time(execution.context, job.spec.schedule, past)
+            execution = replace(execution, original_fire_time=past, context=context)
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
         return await self._store_execution(execution, keyed, now, entry)

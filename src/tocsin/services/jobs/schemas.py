@@ -190,8 +190,8 @@ class TargetIn(*(schema.request for schema in SCHEMAS)):  # type: ignore[misc]  
 
     URL, header values and the strings of the body may hold the placeholders `{{ fire_time }}`,
     `{{ fire_time_ms }}`, `{{ fire_time_s }}`, `{{ fire_date }}`, `{{ fire_date-1 }}`,
-    `{{ since }}`, `{{ execution_id }}`, `{{ job_id }}`, `{{ job_name }}`, `{{ attempt }}`,
-    `{{ param.NAME }}` and `{{ secret.NAME }}`; `{{{{` writes `{{`.
+    `{{ period_date }}`, `{{ since }}`, `{{ execution_id }}`, `{{ job_id }}`, `{{ job_name }}`,
+    `{{ attempt }}`, `{{ param.NAME }}` and `{{ secret.NAME }}`; `{{{{` writes `{{`.
     """
 
 

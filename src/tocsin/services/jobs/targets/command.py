@@ -5,7 +5,7 @@ from typing import Annotated, Final, Literal
 
 from pydantic import Field
 
-from tocsin.domain.calls.placeholders import NAMES, Template
+from tocsin.domain.calls.placeholders import DATE_NAMES, NAMES, Template
 from tocsin.domain.deferred.settings import OnSilence
 from tocsin.domain.executions.keywords import keywords_from_json
 from tocsin.domain.instant import DAY, HOUR, SECOND, Millis
@@ -21,7 +21,9 @@ MAX_TIMEOUT: Millis = 30 * DAY
 
 _VARIABLE = re.compile(r"[A-Za-z_][A-Za-z0-9_]{0,127}")
 _USER = re.compile(r"[A-Za-z0-9_][A-Za-z0-9._@$-]{0,63}")
-_NAME = "|".join([*NAMES, r"(?:secret|param)\.[\w-]+", r"fire_date ?[+-] ?\d+"])
+_NAME = "|".join(
+    [*NAMES, r"(?:secret|param)\.[\w-]+", *(rf"{name} ?[+-] ?\d+" for name in DATE_NAMES)]
+)
 _PLACEHOLDER = re.compile(rf"\{{\{{\s*({_NAME})\s*\}}\}}")
 
 _Value = Annotated[str, Field(max_length=8_192)]

@@ -7,7 +7,12 @@ from typing import Annotated
 from pydantic import Field
 
 from tocsin.domain.targets.http import HttpTarget
-from tocsin.domain.targets.sqs import EXAMPLE_URL, QUEUE_URL, STANDARD_ATTRIBUTES, SqsTarget
+from tocsin.domain.targets.sqs import (
+    EXAMPLE_URL,
+    MAX_ATTRIBUTES,
+    QUEUE_URL,
+    SqsTarget,
+)
 from tocsin.services.jobs.targets import http
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults, TargetSchema, target_problem
 from tocsin.services.jobs.targets.http_schema import (
@@ -17,8 +22,6 @@ from tocsin.services.jobs.targets.http_schema import (
     RequestOut,
 )
 from tocsin.services.jobs.targets.message import check_routing_template
-
-MAX_ATTRIBUTES = 10 - len(STANDARD_ATTRIBUTES)
 
 _ATTRIBUTE = re.compile(r"(?!aws\.|amazon\.)[\w-]+(\.[\w-]+)*", re.ASCII | re.IGNORECASE)
 _FORBIDDEN = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\ufffe\uffff]")
