@@ -19,6 +19,7 @@ FAILED = ("failed", None, ["keyword"])
     [
         ("all done", "succeeded", ("succeeded", None, [None])),
         ("échec, done", "succeeded", FAILED),
+        (r'["\u00e9chec", "done"]', "succeeded", FAILED),
         ("", "succeeded", FAILED),
         ("done", "failed", ("pending", None, ["exception"])),
     ],

@@ -271,6 +271,14 @@ async def test_each_kind_of_keyword_sees_the_omitted_part(api, as_report, fields
     assert await said(api) == [(status, None)]
 
 
+@pytest.mark.parametrize("padding", [0, 150_000])
+async def test_a_keyword_matches_its_json_escapes(api, padding):
+    path = await make(api, failure_keywords=['"state": "ungültig 🔥"'])
+    body = b" " * padding + rb'{"state": "ung\u00fcltig \ud83d\udd25"}' + b" " * padding
+    await ping(api, path, "POST", content=body)
+    assert (await look(api))["health"] == "down"
+
+
 async def test_a_body_may_come_in_pieces(api: Api) -> None:
     async def pieces() -> AsyncIterator[bytes]:
         for _ in range(3):

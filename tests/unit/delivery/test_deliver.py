@@ -416,6 +416,8 @@ async def test_keywords_are_searched_beyond_the_excerpt_up_to_the_size_limit(way
         response(b"rows done"): None,
         response(b"rows done, 1 error"): 'the response contains "error"',
         response(b"rows done, \xe9chec", headers=latin): 'the response contains "échec"',
+        response(rb"rows done, \u00e9chec"): 'the response contains "échec"',
+        response(rb"rows done, \u00E9chec"): 'the response contains "échec"',
         response(b"rows Done"): "the response contains no success keyword",
         response(b"rows" + b" " * 996 + b"done"): "the response contains no success keyword",
         response(b"rows done", 500): "HTTP 500 Internal Server Error (expected 2xx)",

@@ -1,14 +1,28 @@
 """Success and failure keywords: case-sensitive text that decides whether a run succeeded."""
 
+import json
 from collections.abc import Mapping, Sequence
+from functools import lru_cache
 from typing import Any
 
 from tocsin.domain.value import Value
 
 
+@lru_cache(maxsize=4_096)
+def encode_keyword(keyword: str) -> tuple[bytes, ...]:
+    """Return a keyword in UTF-8, and as JSON encoders escape it, with hex digits in either case.
+
+    ASCII stays as it is, since a keyword such as ``"city": "Zürich"`` is already written as JSON.
+    """
+    lower = [char if char.isascii() else json.dumps(char)[1:-1] for char in keyword]
+    upper = [part if len(part) == 1 else part.upper().replace("U", "u") for part in lower]
+    return tuple(dict.fromkeys("".join(parts).encode() for parts in (keyword, lower, upper)))
+
+
 def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
     """Return the first of the keywords that UTF-8 text contains."""
-    return next((keyword for keyword in keywords if keyword.encode() in data), None)
+    found = (keyword for keyword in keywords for form in encode_keyword(keyword) if form in data)
+    return next(found, None)
 
 
 def describe_mismatch(searched: str, failure_keyword: str | None) -> str:
@@ -64,7 +78,9 @@ class Keywords(Value, frozen=True, kw_only=True):
 
     def _unfinished_keyword(self, text: bytes) -> bytes:
         """Return the longest end of a text with which a keyword begins."""
-        keywords = [keyword.encode() for keyword in (*self.success, *self.failure)]
+        keywords = [
+            form for keyword in self.success + self.failure for form in encode_keyword(keyword)
+        ]
         longest = b""
         for keyword in keywords:
             at = text.find(keyword[:1], max(0, len(text) - len(keyword) + 1))

@@ -4,6 +4,7 @@ Reports are classified by their stored body, so keywords from the omitted part a
 place. The history then also shows why a report failed.
 """
 
+from tocsin.domain.executions.keywords import encode_keyword
 from tocsin.domain.monitors.model import MonitorSpec
 
 GAP = "\n[…]\n".encode()
@@ -19,7 +20,9 @@ class KeywordScanner:
             if spec is not None and spec.has_keyword_filters
             else ()
         )
-        self._wanted = [[keyword.encode() for keyword in kind] for kind in kinds if kind]
+        self._wanted = [
+            [form for keyword in kind for form in encode_keyword(keyword)] for kind in kinds if kind
+        ]
         self._longest = max((len(keyword) for kind in self._wanted for keyword in kind), default=0)
         self._overlap = b""
         self._found: list[bytes] = []
