@@ -375,7 +375,7 @@ def queues_are_short_and_in_order(world: World) -> Iterator[str]:
                 assert old is not None, "what is gone was there"
                 waiting[old.job_id].discard(one)
                 continue
-            if row.queued and row.state is State.PENDING:
+            if row.queued and row.state is State.PENDING and row.trigger is not TriggerKind.MANUAL:
                 waiting[row.job_id].add(one)
             else:
                 waiting[row.job_id].discard(one)

@@ -20,9 +20,9 @@ from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     OverlapDecision,
     Timer,
-    apply_overlap_policy,
     plan_fires,
 )
+from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.executions.after_attempt import cancellation_reason, rescue_execution
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
@@ -145,7 +145,7 @@ async def trigger(
 
 def by_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
     """The admission as the service decides it."""
-    return apply_overlap_policy(job.spec.overlap, live)
+    return admit_trigger(job.spec, live)
 
 
 async def rescue_all(

@@ -91,6 +91,12 @@ class RateLimitExceeded(TocsinError):
         self.wait = wait
 
 
+class QueueFull(RateLimitExceeded):
+    """A job's queue has no room for a delivery."""
+
+    code = "queue_full"
+
+
 class StoreError(TocsinError):
     """A store operation failed."""
 

@@ -16,6 +16,7 @@ from tocsin.node.settings import Settings
 from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.calendars.problems import CalendarCheck
+from tocsin.services.hooks.problems import check_hooks
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
@@ -47,6 +48,7 @@ def add_checks(
         partial(_check_limits, store, settings, LimitCache(store, now)),
         partial(check_stored_certificates, store, out.vault),
         partial(check_backfills, store),
+        partial(check_hooks, store),
     ]
     watcher.node_checks += [
         partial(_check_recorder, engine, settings),

@@ -69,6 +69,18 @@ async def test_a_refused_delivery_is_logged_and_may_be_repeated(api, url, option
     assert (await call(api, url, headers=headers))["result"] == "accepted"
 
 
+async def test_null_does_not_stand_for_a_default(api):
+    params = {"customer": {"default": "all", "path": "data.customer"}, "note": {"default": ""}}
+    await api.create(name="job", schedule=None, params=params)
+    url, refused = await new_url(api), [("params.customer", "type")]
+    for body in ({"data": {"customer": None}}, {"data": None}):
+        assert await api.problems("POST", url, json=body) == refused
+    trigger = {"params": {"customer": None}}
+    assert await api.problems("POST", f"{JOB}/trigger", json=trigger) == refused
+    await call(api, url, json={"data": {}, "note": None})
+    assert [run.context.params for run in await api.run()] == [{"customer": "all", "note": ""}]
+
+
 def stripe(event, attempt):
     body = {"id": event, "object": "event", "pending_webhooks": attempt}
     return {"headers": {"Stripe-Signature": f"t={attempt},v1=ab"}, "json": body}
@@ -85,6 +97,7 @@ SENDERS = {"stripe": stripe} | {
         "svix-id",
         "webhook-id",
         "X-Shopify-Event-Id",
+        "shopify-webhook-id",
         "Idempotency-Key",
     )
 }
@@ -146,6 +159,7 @@ async def test_each_url_has_its_own_rate_limit(api, url, monkeypatch):
     await call(api, url)
     await call(api, url)
     assert int((await api.ask("POST", url, status=429)).headers["retry-after"]) > 0
+    assert [refusal.reason for refusal in await api.store.list_refusals()] == ["rate"]
     await api.create(name="other")
     await call(api, await new_url(api, f"{JOBS}/other"))
 

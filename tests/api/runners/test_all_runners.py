@@ -252,3 +252,20 @@ async def test_all_runners_starts_nothing_beyond_its_limit(quick):
     execution = await quick.trigger()
     await runners[0].send(f"{execution}.1", "take", 409)
     assert "101 runners match" in (await quick.get(execution))["error"]
+
+
+async def test_each_host_runs_every_queued_trigger(quick, monkeypatch):
+    monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_OPEN_RUNS", 12)
+    a, _ = await hosts(quick, "queue")
+    executions = []
+    for _ in range(13):
+        await quick.advance(1)
+        executions.append(await quick.trigger())
+    await a.send(f"{executions[-1]}.1", "take", 409)
+    refused = await quick.api.ask(
+        "POST", f"{JOBS}/{(await quick.get(executions[0]))['job_id']}/trigger", status=202
+    )
+    assert refused.json()["reason"] == "queue_full"
+    for execution in executions:
+        await a.send(f"{execution}.1", "take")
+        await a.send(f"{execution}.1", "result", exit_code=0)

@@ -213,3 +213,20 @@ async def test_only_periods_that_a_new_schedule_keeps_can_be_missed(lab, overlap
     await lab.wait(20 * MINUTE)
     assert await lab.troubles() == troubles
     assert len(lab.messages()) == len(troubles)
+
+
+async def test_a_queue_of_triggers_alerts_only_when_it_stops_moving(lab):
+    await lab.api.create(name="busy", schedule=None, overlap="queue")
+    for _ in range(25):
+        await lab.api.ask("POST", "/api/v1/jobs/busy/trigger", status=202)
+    for _ in range(10):
+        (claim,) = await lab.claim_after(SECOND)
+        await lab.wait(MINUTE)
+        await lab.end(claim)
+    (claim,) = await lab.claim_after(SECOND)
+    await lab.wait(6 * MINUTE)
+    assert lab.messages() == []
+    await lab.wait(MINUTE + SWEEP)
+    assert (await lab.down())["busy"]["error"] == "the run has not finished"
+    await lab.end(claim)
+    assert await lab.down() == {}

@@ -1,5 +1,6 @@
 """Triggered executions, and the overlap policy at the trigger."""
 
+import asyncio
 from typing import Any
 
 import pytest
@@ -29,10 +30,12 @@ from tests.support.drive import (
     stored,
     trigger,
 )
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import MAX_QUEUED_PER_JOB, LiveCounts, OverlapDecision
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.hooks.refusals import Refusal, RefusalReason
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, Overlap
 from tocsin.store.port import IdempotentRequest, Store
 
@@ -107,8 +110,8 @@ async def test_admission_sees_claimed_and_waiting_executions(store: Store) -> No
     await one_more(3)
     assert [live for _, live in witness.saw] == [
         LiveCounts(running=1),
-        LiveCounts(running=1, queued=1),
-        LiveCounts(queued=2),
+        LiveCounts(running=1, queued=1, triggered=1),
+        LiveCounts(queued=2, triggered=2),
     ]
 
 
@@ -167,7 +170,10 @@ async def test_queue_lets_the_trigger_wait_for_live_executions(store: Store) -> 
     assert (await claim_one(store, NOW + 3)).execution.id == done.id
 
 
-async def test_a_full_queue_skips_the_trigger(store: Store) -> None:
+async def test_a_full_queue_skips_the_trigger(
+    store: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_QUEUED_TRIGGERS", MAX_QUEUED_PER_JOB)
     of, _ = await running_job(store, Overlap.QUEUE)
     for n in range(1, MAX_QUEUED_PER_JOB + 1):
         done, _ = await add_by_hand(store, triggered(of, NOW + n), now=NOW + n)
@@ -305,3 +311,33 @@ async def test_an_admission_that_raises_changes_nothing(store: Store) -> None:
     assert not isinstance(
         await trigger(store, triggered(of, NOW + 1), request=asked), IdempotentRequest
     )
+
+
+async def test_a_rebuilt_trigger_sorts_after_earlier_ones(store: Store) -> None:
+    of, _ = await running_job(store, Overlap.QUEUE)
+
+    async def arrive(salt: str, now: int) -> int:
+        def rebuild(fire_time: int) -> tuple[Execution, None, list[AuditEntry]]:
+            return triggered(of, fire_time, salt=salt), None, []
+
+        added = await store.add_execution(
+            rebuild(now)[0], admit=by_overlap, now=now, rebuild=rebuild
+        )
+        assert isinstance(added, tuple)
+        return added[0].fire_time - NOW
+
+    times = [await arrive(salt, NOW + at) for salt, at in zip("abcd", (5, 5, 2, 9), strict=True)]
+    assert times == [5, 6, 7, 9]
+    simultaneous = await asyncio.gather(*(arrive(salt, NOW + 20) for salt in "efghi"))
+    assert sorted(simultaneous) == [20, 21, 22, 23, 24]
+
+
+async def test_a_refusal_is_deleted_only_if_no_newer_one_has_replaced_it(store: Store) -> None:
+    full = Refusal(job_id=job().id, reason=RefusalReason.QUEUE_FULL, detail="full", at=NOW)
+    large = Refusal(job_id=full.job_id, reason=RefusalReason.SIZE, detail="large", at=NOW)
+    newer = Refusal(job_id=full.job_id, reason=full.reason, detail="full", at=NOW + 1)
+    await asyncio.gather(store.put_refusal(full), store.put_refusal(large))
+    await store.put_refusal(newer)
+    assert await store.list_refusals() == [newer, large]
+    await store.delete_refusals([full, large])
+    assert await store.list_refusals() == [newer]

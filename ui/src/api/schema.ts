@@ -5219,12 +5219,14 @@ export interface components {
         HookCallOut: {
             /** Execution Id */
             execution_id: string | null;
+            /** @description Why the execution was skipped or cancelled, if it was. */
+            reason: components["schemas"]["Reason"] | null;
             /**
              * Result
-             * @description `ignored`: the `ping` event with which GitHub checks a webhook.
+             * @description `skipped`: the job is paused or retired, or busy with `overlap: skip`. `ignored`: the `ping` event with which GitHub checks a webhook.
              * @enum {string}
              */
-            result: "accepted" | "duplicate" | "ignored";
+            result: "accepted" | "skipped" | "duplicate" | "ignored";
         };
         /**
          * HookOut
@@ -8704,6 +8706,11 @@ export interface components {
              * @description Id or name of a job.
              */
             job?: string | null;
+            /**
+             * Paused
+             * @description Instead of failures, the triggered runs that a pause has dropped.
+             */
+            paused?: boolean | null;
             /**
              * Since
              * @description Earliest scheduled time, included.

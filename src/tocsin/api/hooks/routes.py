@@ -12,7 +12,7 @@ from tocsin.api.auth.authenticator import get_client_address, scoped_to_caller
 from tocsin.api.auth.rate_limit_counters import RateCounters
 from tocsin.api.auth.route_requirements import public_route, requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import read_bytes
+from tocsin.api.hooks.bodies import BodyReceiver
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import JobRef
@@ -20,14 +20,17 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import LazyRoute
 from tocsin.api.http.schemas import Instant
 from tocsin.domain.access.permissions import Action
-from tocsin.domain.errors import InvalidInput
+from tocsin.domain.errors import InvalidInput, QueueFull, RateLimitExceeded
+from tocsin.domain.executions.model import Reason
 from tocsin.domain.hooks.model import HOOK_PATH
+from tocsin.domain.hooks.refusals import RefusalReason
 from tocsin.domain.instant import format_instant
-from tocsin.services.hooks.deliveries import Delivery
+from tocsin.services.hooks.deliveries import DeliveryReader
+from tocsin.services.hooks.service import Receipt
 
 log = structlog.stdlib.get_logger("tocsin.api")
 
-RATE: Final = RateLimitItemPerMinute(300)
+RATE: Final = RateLimitItemPerMinute(6_000)
 """The limit of each trigger URL."""
 
 _PATH = "/api/v1/jobs/{ref}/hook"
@@ -46,10 +49,19 @@ class HookCallOut(TypedDict):
     """What a request to a trigger URL did."""
 
     result: Annotated[
-        Literal["accepted", "duplicate", "ignored"],
-        Field(description="`ignored`: the `ping` event with which GitHub checks a webhook."),
+        Literal["accepted", "skipped", "duplicate", "ignored"],
+        Field(
+            description="`skipped`: the job is paused or retired, or busy with `overlap: skip`. "
+            "`ignored`: the `ping` event with which GitHub checks a webhook."
+        ),
     ]
     execution_id: str | None
+    reason: Annotated[
+        Reason | None, Field(description="Why the execution was skipped or cancelled, if it was.")
+    ]
+
+
+_IGNORED: HookCallOut = {"result": "ignored", "execution_id": None, "reason": None}
 
 
 class _HookRoute(LazyRoute):
@@ -63,6 +75,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     hooks = context.services.hooks
     scoped = scoped_to_caller(hooks)
     rates = context.rates or RateCounters()
+    bodies = BodyReceiver(context.body_limits.body)
 
     @app.get(
         _PATH,
@@ -105,20 +118,19 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         try:
             limit = await rates.hit(RATE, f"h:{job.id}")
             if not limit.allowed:
-                detail = f"more than {limit.limit} requests a minute; try again in {limit.reset} s"
-                headers = {"Retry-After": str(limit.reset)}
-                raise RequestRejected(429, "rate_limited", detail, headers=headers)
-            body = await read_bytes(request, context.body_limits.body)
-            delivery = Delivery(request.headers, request.query_params, body)
-            if delivery.is_greeting:
-                return json_response({"result": "ignored", "execution_id": None}, 202)
-            run, existed = await hooks.deliver(job, delivery, get_client_address(request))
-        except (InvalidInput, RequestRejected) as error:
+                detail = f"more than {limit.limit:,} requests a minute"
+                raise RateLimitExceeded(detail, wait=limit.reset)
+            reader = DeliveryReader(request.headers, request.query_params, job.spec.params)
+            delivery = await bodies.receive(request, reader)
+            if reader.is_greeting:
+                return json_response(_IGNORED, 202)
+            receipt = await hooks.deliver(job, delivery, get_client_address(request))
+        except (InvalidInput, RateLimitExceeded, RequestRejected) as error:
             # Few people read the delivery log of the sending service.
             log.warning("hook.refused", job=job.name, namespace=job.namespace, error=str(error))
+            await hooks.report_refusal(job, _classify(error), str(error))
             raise
-        result = "duplicate" if existed else "accepted"
-        return json_response({"result": result, "execution_id": run}, 202)
+        return json_response(_render(receipt), 202)
 
     app.router.add_api_route(
         f"{HOOK_PATH}{{token}}",
@@ -131,3 +143,19 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         "body. Everything else is ignored. A repeated delivery creates no second run.",
         responses=response_docs(202, HookCallOut, "What became of it", 404, 409, 413, 429, 507),
     )
+
+
+def _classify(error: Exception) -> RefusalReason:
+    if isinstance(error, RateLimitExceeded):
+        return RefusalReason.QUEUE_FULL if isinstance(error, QueueFull) else RefusalReason.RATE
+    return RefusalReason.INVALID if isinstance(error, InvalidInput) else RefusalReason.SIZE
+
+
+def _render(receipt: Receipt) -> HookCallOut:
+    run = receipt.execution
+    ended = run if run is not None and not run.live else None
+    return {
+        "result": "duplicate" if receipt.repeated else "skipped" if ended else "accepted",
+        "execution_id": receipt.execution_id,
+        "reason": None if ended is None else ended.reason,
+    }

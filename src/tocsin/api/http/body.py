@@ -1,7 +1,7 @@
 """Size-limited reading and parsing of JSON request bodies."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import AsyncIterator, Iterator
 from typing import Any
 
 import orjson
@@ -35,18 +35,22 @@ def is_body_read(request: Request) -> bool:
 
 async def read_bytes(request: Request, limit: int, *, remedy: str = _RAISE_LIMIT) -> bytes:
     """Read the body, rejecting it (413) as soon as it exceeds ``limit`` bytes."""
+    chunks = [chunk async for chunk in stream_bytes(request, limit, remedy=remedy)]
+    return chunks[0] if len(chunks) == 1 else b"".join(chunks)
+
+
+async def stream_bytes(request: Request, limit: int, *, remedy: str) -> AsyncIterator[bytes]:
+    """Yield the body in chunks, with the limit of ``read_bytes``."""
     mark_body_read(request)
     announced = request.headers.get("content-length")
     if announced is not None and announced.isdigit() and int(announced) > limit:
         raise _body_too_large_error(limit, remedy)
-    chunks: list[bytes] = []
     size = 0
     async for chunk in request.stream():
         size += len(chunk)
         if size > limit:
             raise _body_too_large_error(limit, remedy)
-        chunks.append(chunk)
-    return chunks[0] if len(chunks) == 1 else b"".join(chunks)
+        yield chunk
 
 
 async def read_json(request: Request, limit: int, *, remedy: str = _RAISE_LIMIT) -> Any:

@@ -56,6 +56,7 @@ TITLES = {
     "not_final": "The execution has not ended",
     "not_found": "Not found",
     "not_ready": "This node is not making calls",
+    "queue_full": "The job's queue is full",
     "rate_limited": "Too many requests",
     "secret_in_use": "Jobs use the secret",
     "secret_unreadable": "The secret cannot be decrypted",

@@ -49,6 +49,8 @@ class Allowance:
     """That of the job's pool."""
     longest_run: Millis | None = None
     """That of the job's alert rule."""
+    queue_moved_at: Millis = 0
+    """When the last triggered run ahead of the unfinished ones ended. Deadlines count from then."""
 
     @property
     def wait(self) -> Millis:
@@ -72,7 +74,8 @@ class Allowance:
         """Return the deadline of an unfinished run, whatever it waits for."""
         running = run.state is State.CLAIMED
         has_begun = running or run.queued or run.attempts
-        return run.due + self.wait + (self.run_time(running=running) if has_begun else 0)
+        start = max(run.due, self.queue_moved_at)
+        return start + self.wait + (self.run_time(running=running) if has_begun else 0)
 
     def loss_deadline(self, lost: LostPeriods, *, running: bool) -> Millis:
         """Return by when another run must have made up for a job's lost periods."""

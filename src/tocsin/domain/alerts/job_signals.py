@@ -9,7 +9,7 @@ from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.duration import format_duration
-from tocsin.domain.executions.model import Attempt, Execution, Reason
+from tocsin.domain.executions.model import Attempt, Execution, Reason, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.domain.monitors.due_times import run_time_limit
@@ -166,6 +166,8 @@ def recovery_signal(execution: Execution) -> Signal:
 
 def is_miss(execution: Execution) -> bool:
     """Whether an execution was given up because it could not start in time."""
+    if execution.reason is Reason.QUEUE_FULL:  # The next scheduled run makes up for a skipped one.
+        return execution.trigger is TriggerKind.MANUAL
     return execution.reason in {Reason.MISFIRE, Reason.EXPIRED, Reason.UPSTREAM}
 
 

@@ -18,7 +18,7 @@ MAX_FIRES_PER_PLAN = 1_000
 """Maximum fire times per plan; the next claim plans the rest."""
 
 MAX_QUEUED_PER_JOB = 10
-"""Maximum waiting executions with overlap ``queue``; further ones are skipped."""
+"""Maximum waiting runs for scheduled times with overlap ``queue``; further ones are skipped."""
 
 
 class Timer(Value, frozen=True, kw_only=True, gc=False):
@@ -38,6 +38,8 @@ class LiveCounts(Value, frozen=True, kw_only=True):
     """The number of executions that are claimed, or may be claimed when due."""
     queued: int = 0
     """The number of executions that wait for older ones to end."""
+    triggered: int = 0
+    """How many of the queued ones are triggers, which take no place from scheduled runs."""
     backfilling: bool = False
     """Whether one of them belongs to a backfill."""
     planned: frozenset[Millis] = frozenset()
@@ -83,7 +85,14 @@ class OverlapDecision(Value, frozen=True, kw_only=True):
     replaces: bool = False
 
 
-def apply_overlap_policy(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
+def is_for_scheduled_time(execution: Execution, spec: JobSpec) -> bool:
+    """Whether the short limit of a queue applies to a run: see ``queue_limits.py``."""
+    return execution.trigger is not TriggerKind.MANUAL and not spec.schedule.is_on_demand
+
+
+def apply_overlap_policy(
+    overlap: Overlap, live: LiveCounts, *, scheduled: bool = True
+) -> OverlapDecision:
     """Decide whether a new execution runs, queues, is skipped or replaces unfinished ones."""
     busy = live.running + live.queued > 0
     if live.backfilling and overlap is Overlap.SKIP:
@@ -96,7 +105,7 @@ def apply_overlap_policy(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
                 return OverlapDecision(state=State.SKIPPED, reason=Reason.OVERLAP)
             return OverlapDecision(state=State.PENDING)
         case Overlap.QUEUE:
-            if live.queued >= MAX_QUEUED_PER_JOB:
+            if scheduled and live.queued - live.triggered >= MAX_QUEUED_PER_JOB:
                 return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
             return OverlapDecision(state=State.PENDING, queued=busy)
         case Overlap.REPLACE:
@@ -104,12 +113,15 @@ def apply_overlap_policy(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
     assert_never(overlap)
 
 
-def queue_on_overlap(overlap: Overlap, live: LiveCounts) -> OverlapDecision:
+def queue_on_overlap(
+    overlap: Overlap, live: LiveCounts, *, scheduled: bool = True
+) -> OverlapDecision:
     """Decide the start of a manual retry, which queues unless runs may overlap.
 
     It is for another period than the unfinished runs, so neither can stand in for the other.
     """
-    return apply_overlap_policy(overlap if overlap is Overlap.ALLOW else Overlap.QUEUE, live)
+    overlap = overlap if overlap is Overlap.ALLOW else Overlap.QUEUE
+    return apply_overlap_policy(overlap, live, scheduled=scheduled)
 
 
 def is_replaceable(execution: Execution) -> bool:

@@ -79,7 +79,8 @@ PROBLEM_KINDS: dict[str, ProblemKind] = {}
 def job_of_component(name: str) -> str | None:
     """Return the name of the job that a component such as ``backfill/load`` belongs to, if any."""
     component, _, job = name.partition("/")
-    return job if component in {BACKFILL_FAILING.component, JOB_RETIRED.component} else None
+    of_jobs = BACKFILL_FAILING, JOB_RETIRED, DELIVERY_REFUSED
+    return job if any(kind.component == component for kind in of_jobs) else None
 
 
 def _register(name: str, component: str, *, critical: bool, after: Millis = 0) -> ProblemKind:
@@ -104,4 +105,6 @@ SECRET_UNREADABLE = _register("secret_unreadable", "secret", critical=False, aft
 SQS_INPUT_FAILING = _register("sqs_input_failing", "queue", critical=True, after=MINUTE)
 RETENTION_FAILING = _register("retention_failing", "retention", critical=False, after=5 * MINUTE)
 RECORDER_STUCK = _register("recorder_stuck", "recorder", critical=True, after=MINUTE // 2)
+DELIVERY_REFUSED = _register("delivery_refused", "hook", critical=True)
+DELIVERY_INVALID = _register("delivery_invalid", "hook", critical=False)
 BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, after=MINUTE)

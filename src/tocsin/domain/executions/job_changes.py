@@ -7,7 +7,12 @@ from collections.abc import Iterator, Sequence
 
 from msgspec.structs import replace
 
-from tocsin.domain.claims.misfire_and_overlap import LiveCounts, apply_overlap_policy, is_droppable
+from tocsin.domain.claims.misfire_and_overlap import (
+    LiveCounts,
+    apply_overlap_policy,
+    is_droppable,
+    is_for_scheduled_time,
+)
 from tocsin.domain.executions.after_attempt import cancellation_reason, mark_pending
 from tocsin.domain.executions.model import (
     Execution,
@@ -38,9 +43,9 @@ def revise_waiting(
     ``waiting`` is ordered by id, and ``running`` counts the job's other unfinished executions.
     """
     revised = [_revise_execution(old, job, one, now) for one in waiting]
-    if (overlap := job.spec.execution_overlap) is not old.execution_overlap:
+    if job.spec.execution_overlap is not old.execution_overlap:
         live = [one for one in revised if one.live and not one.awaits_parents]
-        admitted = {one.id: one for one in _apply_overlap(overlap, live, running, now)}
+        admitted = {one.id: one for one in _apply_overlap(job.spec, live, running, now)}
         revised = [admitted.get(one.id, one) for one in revised]
     return [after for before, after in zip(waiting, revised, strict=True) if after != before]
 
@@ -59,19 +64,22 @@ def _revise_execution(old: JobSpec, job: Job, execution: Execution, now: Millis)
 
 
 def _apply_overlap(
-    overlap: Overlap, waiting: Sequence[Execution], running: int, now: Millis
+    spec: JobSpec, waiting: Sequence[Execution], running: int, now: Millis
 ) -> Iterator[Execution]:
     """Apply a new overlap policy to waiting executions as if they arrived now, in order.
 
     The edit aborts no call, and drops neither a manual retry nor a run that has made an attempt.
     These queue instead.
     """
+    overlap = spec.execution_overlap
     droppable = [one.id for one in waiting if is_droppable(one)]
     replaced = set(droppable[:-1] if overlap is Overlap.REPLACE else ())
     skippable = set(droppable)
-    queued = 0
+    queued = triggered = 0
     for one in waiting:
-        decision = apply_overlap_policy(overlap, LiveCounts(running=running, queued=queued))
+        live = LiveCounts(running=running, queued=queued, triggered=triggered)
+        scheduled = is_for_scheduled_time(one, spec)
+        decision = apply_overlap_policy(overlap, live, scheduled=scheduled)
         if one.id in replaced:
             yield close_execution(one, State.CANCELLED, Reason.REPLACED, now)
         elif one.id in skippable and decision.state is State.SKIPPED:
@@ -80,6 +88,7 @@ def _apply_overlap(
             yield replace(one, queued=False)
         elif running:
             queued += 1
+            triggered += not scheduled
             yield replace(mark_pending(one, one.available_at or now), queued=True, exact=True)
         else:
             running += 1

@@ -11,8 +11,10 @@ from msgspec.structs import replace
 from tocsin.domain.claims.misfire_and_overlap import (
     MAX_QUEUED_PER_JOB,
     is_droppable,
+    is_for_scheduled_time,
     is_replaceable,
 )
+from tocsin.domain.claims.queue_limits import MAX_OPEN_RUNS
 from tocsin.domain.deferred import attempts
 from tocsin.domain.deferred.attempts import DeferredRun, Phase, WorkerResult, update_attempt
 from tocsin.domain.executions.after_attempt import cancellation_reason
@@ -22,9 +24,6 @@ from tocsin.domain.jobs.model import MisfirePolicy, Overlap
 from tocsin.domain.runners import command_runs
 from tocsin.domain.runners.command_runs import ALL_RUNNERS, RunnerProgress, progress_by_runner
 from tocsin.domain.runners.model import Runner
-
-MAX_OPEN_RUNS = 100
-"""Further runs of a job hardly wait for absent runners, since each request reads all open ones."""
 
 _MIN_WAIT: Millis = 5 * SECOND
 """The time in which a runner that is online asks for a run."""
@@ -69,7 +68,7 @@ def answer_request(
         progress = RunnerProgress(skipped=reason, result=WorkerResult(started=False))
     opens = run.attempt.phase is Phase.WAITING
     run = command_runs.assign_to_runner(run, name, progress, registered, now)
-    if opens and len(others) >= MAX_OPEN_RUNS:
+    if opens and len(others) >= MAX_OPEN_RUNS:  # Further runs hardly wait for absent runners.
         deferral = replace(run.attempt.deferral, pickup_timeout=_MIN_WAIT)
         return update_attempt(run, start_by=now + _MIN_WAIT, deferral=deferral)
     return run
@@ -115,7 +114,11 @@ def _skip_reason(
     backfilling = any(one.execution.trigger is TriggerKind.BACKFILL for one in others)
     if overlap is Overlap.SKIP and ahead and not backfilling:
         return Reason.OVERLAP
-    return Reason.QUEUE_FULL if ahead > MAX_QUEUED_PER_JOB else None
+    if run.job is None or not is_for_scheduled_time(run.execution, run.job.spec):
+        return None
+    scheduled = [other for other in others if other.execution.trigger is not TriggerKind.MANUAL]
+    is_full = _runs_ahead(run, runner, scheduled, now) > MAX_QUEUED_PER_JOB
+    return Reason.QUEUE_FULL if is_full else None
 
 
 def _is_superseded(run: DeferredRun, now: Millis) -> bool:

@@ -7,9 +7,10 @@ from typing import Annotated, Required
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
+from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.manual_retry_periods import is_range_lost
-from tocsin.domain.executions.model import ErrorKind, Execution, State
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.services.common.durations import read_optional_duration
@@ -49,6 +50,10 @@ class RetriesIn(TypedDict, total=False):
         list[Tag] | None, Field(max_length=20, description="The job must have all of these tags.")
     ]
     error_kind: Annotated[str | None, Field(max_length=20, description="Of the last attempt.")]
+    paused: Annotated[
+        bool | None,
+        Field(description="Instead of failures, the triggered runs that a pause has dropped."),
+    ]
     interval: Annotated[
         Duration, Field(description="Time between two retries, up to 1m; by default none.")
     ]
@@ -84,7 +89,7 @@ class RetryService(ScopedService):
         interval = read_optional_duration(fields, "interval", 0, MAX_INTERVAL, problems)
         query = await self._build_query(fields, problems)
         result, _ = await self._scheduler.with_scope(self._scope).schedule(
-            await self._select_failures(query),
+            await self._select_failures(query, paused=bool(fields.get("paused"))),
             interval=interval,
             dry_run=bool(fields.get("dry_run")),
         )
@@ -154,7 +159,7 @@ class RetryService(ScopedService):
             if ref is None
             else await self._jobs.with_scope(self._scope).resolve_id(ref),
             tags=tuple(fields.get("tags") or ()),
-            states=(State.FAILED,),
+            states=(State.CANCELLED, State.SKIPPED) if fields.get("paused") else (State.FAILED,),
             error_kind=None if kind is None else ErrorKind(kind),
             since=instants["since"],
             until=instants["until"],
@@ -162,7 +167,7 @@ class RetryService(ScopedService):
             limit=MAX_RETRIED,
         )
 
-    async def _select_failures(self, query: ExecutionQuery) -> RetrySelection:
+    async def _select_failures(self, query: ExecutionQuery, *, paused: bool) -> RetrySelection:
         executions = self._executions.with_scope(self._scope)
         failed: list[Execution] = []
         jobs: dict[str, Job] = {}
@@ -174,10 +179,16 @@ class RetryService(ScopedService):
             jobs |= await self._store.get_jobs(
                 list({one.job_id for one in page.items} - jobs.keys())
             )
-            failed += [one for one in page.items if is_runnable(jobs.get(one.job_id))]
+            runnable = [run for run in page.items if is_runnable(jobs.get(run.job_id))]
+            failed += [run for run in runnable if not paused or _is_owed(run, jobs[run.job_id])]
             selection = await self._scheduler.select(failed, jobs, more=cursor is not None)
             if cursor is None or seen >= MAX_SCANNED or len(selection.periods) >= MAX_RETRIED:
                 return selection
+
+
+def _is_owed(run: Execution, job: Job) -> bool:
+    """Whether a pause has dropped a run for which no scheduled run makes up."""
+    return run.reason is Reason.PAUSED and not is_for_scheduled_time(run, job.spec)
 
 
 def _already_retried_error(execution: Execution, retry: Execution) -> Conflict:

@@ -9,7 +9,7 @@ from operator import attrgetter
 from tocsin.domain.claims.misfire_and_overlap import LiveCounts, queue_on_overlap
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.manual_retry_periods import Period, is_range_lost
-from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.services.common.idempotency import IdempotencyKey
@@ -136,25 +136,31 @@ class RetryScheduler(ScopedService):
         for one in found:
             job = jobs[one.execution.job_id]
             live = unfinished.get(job.id) or await self._count_unfinished(job)
-            decision = queue_on_overlap(job.spec.execution_overlap, live)
+            scheduled = not job.spec.schedule.is_on_demand
+            decision = queue_on_overlap(job.spec.execution_overlap, live, scheduled=scheduled)
             if decision.state is not State.SKIPPED:
                 fitting.append(one)
                 live = LiveCounts(
                     running=live.running + (not decision.queued),
                     queued=live.queued + decision.queued,
+                    triggered=live.triggered,
                 )
             unfinished[job.id] = live
         return fitting
 
     async def _count_unfinished(self, job: Job) -> LiveCounts:
-        if job.spec.execution_overlap is Overlap.ALLOW:
+        if job.spec.execution_overlap is Overlap.ALLOW or job.spec.schedule.is_on_demand:
             return LiveCounts()  # They do not affect the decision.
         query = ExecutionQuery(
             namespace=job.namespace, job_id=job.id, states=(State.PENDING, State.CLAIMED)
         )
         live = (await self._store.list_executions(query)).items
-        queued = sum(one.queued for one in live)
-        return LiveCounts(running=len(live) - queued, queued=queued)
+        queued = [run.trigger for run in live if run.queued]
+        return LiveCounts(
+            running=len(live) - len(queued),
+            queued=len(queued),
+            triggered=queued.count(TriggerKind.MANUAL),
+        )
 
     async def _start_in_order(
         self,

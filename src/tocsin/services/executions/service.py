@@ -9,9 +9,9 @@ from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     OverlapDecision,
-    apply_overlap_policy,
     queue_on_overlap,
 )
+from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.deferred.attempts import DeferredAttempt
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
 from tocsin.domain.executions.manual_retry_periods import Period, find_periods
@@ -370,12 +370,13 @@ class ExecutionService(AuditedService[_Store]):
 
 def _decide_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
     reject_retired(job)
-    return apply_overlap_policy(job.spec.execution_overlap, live)
+    return admit_trigger(job.spec, live)
 
 
 def _queue_on_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
     reject_retired(job)
-    return queue_on_overlap(job.spec.execution_overlap, live)
+    scheduled = not job.spec.schedule.is_on_demand
+    return queue_on_overlap(job.spec.execution_overlap, live, scheduled=scheduled)
 
 
 def _read_body(body: Json, target: Target) -> Json:

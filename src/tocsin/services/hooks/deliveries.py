@@ -1,34 +1,51 @@
 """What Tocsin reads from another service's webhook: a delivery id and declared parameters."""
 
-import json
 from collections.abc import Mapping
-from functools import cached_property
-from typing import Any
-from urllib.parse import parse_qsl
+from dataclasses import dataclass
+
+import msgspec
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.parameters import Parameter
+from tocsin.services.hooks.bodies import MISSING, find_value, parse_body
 
 ID_HEADERS = (
     "webhook-id",  # Standard Webhooks, and Tocsin's own calls
     "svix-id",
     "x-github-delivery",
     "x-shopify-event-id",
+    "shopify-webhook-id",
+    "x-shopify-webhook-id",
     "x-atlassian-webhook-identifier",
     "i-twilio-idempotency-token",
     "idempotency-key",  # GitLab, and any script
 )
 """The headers that stay the same when a sender repeats a delivery."""
 
-_FORM = "application/x-www-form-urlencoded"
-_MAX_FORM_FIELDS = 1_000
 
-
+@dataclass(frozen=True, kw_only=True, slots=True)
 class Delivery:
-    """One request to a trigger URL. ``headers`` has lower-case names."""
+    """What counts of a request to a trigger URL."""
 
-    def __init__(self, headers: Mapping[str, str], query: Mapping[str, str], body: bytes) -> None:
-        self._headers, self._query, self._body = headers, query, body
+    id: str | None
+    """The id by which the sender marks repetitions, if it has one."""
+    values: Mapping[str, object]
+    """The parameters that the request has."""
+
+
+class DeliveryReader:
+    """Reads one request to a trigger URL. ``headers`` has lower-case names."""
+
+    def __init__(
+        self, headers: Mapping[str, str], query: Mapping[str, str], params: Mapping[str, Parameter]
+    ) -> None:
+        self._headers = headers
+        self._id = next(filter(None, map(headers.get, ID_HEADERS)), None)
+        self._has_id_in_body = self._id is None and "stripe-signature" in headers
+        self._values = {name: query[name] for name in params if name in query}
+        self._paths = {
+            name: param.path or name for name, param in params.items() if name not in query
+        }
 
     @property
     def is_greeting(self) -> bool:
@@ -36,57 +53,20 @@ class Delivery:
         return self._headers.get("x-github-event") == "ping"
 
     @property
-    def id(self) -> str | None:
-        """The id by which the sender marks repetitions, if it has one."""
-        for name in ID_HEADERS:
-            if value := self._headers.get(name):
-                return value
-        if "stripe-signature" in self._headers and (event := _find(self._content, "id")):
-            return str(event)
-        return None
+    def needs_body(self) -> bool:
+        """Whether the body may have the id or a parameter."""
+        return not self.is_greeting and (self._has_id_in_body or bool(self._paths))
 
-    def values(self, params: Mapping[str, Parameter]) -> dict[str, object]:
-        """Return what the query, or else the body, has for each parameter."""
-        query = self._query
-        return {
-            name: query[name] if name in query else _find(self._content, one.path or name)
-            for name, one in params.items()
-        }
-
-    @cached_property
-    def _content(self) -> object:
-        """The body as JSON or as a form. Raises ``InvalidInput`` if it is neither."""
-        body = self._body.strip()
-        if not body:
-            return {}
+    def read(self, body: bytes) -> Delivery:
+        """Return the delivery; raises ``InvalidInput`` if the body is neither JSON nor a form."""
         try:
-            # `curl -d` labels JSON as a form.
-            if _FORM in self._headers.get("content-type", "").lower() and body[:1] not in b"{[":
-                pairs = parse_qsl(
-                    body.decode(), True, errors="strict", max_num_fields=_MAX_FORM_FIELDS
-                )
-                form = dict(pairs)
-                wraps_json = form.get("payload", "").startswith("{")  # As GitHub's and Slack's do.
-                return _load_json(form["payload"]) if wraps_json else form
-            return _load_json(self._body)
-        except (ValueError, RecursionError):
+            content = parse_body(body, self._headers.get("content-type", ""))
+            found = {name: find_value(content, path) for name, path in self._paths.items()}
+            event = find_value(content, "id") if self._has_id_in_body else None
+        except (ValueError, RecursionError, msgspec.DecodeError):
             raise InvalidInput.of("", "the body must be JSON or a URL-encoded form") from None
-
-
-def _load_json(text: str | bytes) -> Any:
-    """Parse JSON, keeping numbers as they were written."""
-    return json.loads(text, parse_int=str, parse_float=str)
-
-
-def _find(content: Any, path: str) -> object:
-    """Return the value at a path such as ``commits.0.id``, or ``None``."""
-    if isinstance(content, dict) and path in content:
-        return content[path]
-    for step in path.split("."):
-        if isinstance(content, dict):
-            content = content.get(step)
-        elif isinstance(content, list) and step.isdecimal() and int(step) < len(content):
-            content = content[int(step)]
-        else:
-            return None
-    return content
+        return Delivery(
+            id=event if event and isinstance(event, str) else self._id,
+            values={name: value for name, value in found.items() if value is not MISSING}
+            | self._values,
+        )

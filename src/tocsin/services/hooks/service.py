@@ -1,7 +1,10 @@
 """Creating, revoking and calling the trigger URLs of jobs."""
 
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Protocol
+
+from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.access.audit import Actor, AuditEntry, AuditSubject
@@ -9,13 +12,14 @@ from tocsin.domain.access.permissions import Action
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     OverlapDecision,
-    apply_overlap_policy,
 )
-from tocsin.domain.errors import Forbidden, NotFound
-from tocsin.domain.executions.model import Reason, State, TriggerKind
+from tocsin.domain.claims.queue_limits import admit_trigger, trigger_limit
+from tocsin.domain.errors import Forbidden, NotFound, QueueFull, StoreError
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.formats import HOOK
 from tocsin.domain.hooks.model import DELIVERY, Hook, hash_text, new_token
-from tocsin.domain.instant import Millis
+from tocsin.domain.hooks.refusals import Refusal, RefusalReason
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.upgrade_guard import UpgradeGuard
@@ -31,6 +35,19 @@ from tocsin.store.port import (
     JobStore,
     NodeReader,
 )
+
+RETRY_AFTER = 60
+"""The seconds after which a sender should repeat a delivery that met a full queue."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Receipt:
+    """What became of a delivery."""
+
+    execution_id: str
+    execution: Execution | None
+    """``None`` if retention has deleted the execution of a repeated delivery."""
+    repeated: bool = False
 
 
 class _Store(AuditStore, ExecutionStore, HookStore, JobStore, NodeReader, Protocol): ...
@@ -51,6 +68,7 @@ class HookService(AuditedService[_Store]):
         super().__init__(store=store, now=now, new_id=new_id)
         self._bus = bus
         self._executions = executions
+        self._refusals_stored_at: dict[tuple[str, RefusalReason], Millis] = {}
 
     async def get(self, ref: str) -> Hook | None:
         """Return a job's hook; raises ``NotFound`` if the job is unknown."""
@@ -84,34 +102,51 @@ class HookService(AuditedService[_Store]):
             raise NotFound("this trigger URL is unknown; it may have been replaced or revoked")
         return job
 
-    async def deliver(self, job: Job, delivery: Delivery, address: str) -> tuple[str, bool]:
-        """Run a job once per delivery id; return the execution's id, and whether it existed.
+    async def deliver(self, job: Job, delivery: Delivery, address: str) -> Receipt:
+        """Run a job once per delivery id, after the deliveries that arrived before.
 
-        A paused or retired job gets a skipped execution, which can be retried.
+        A paused or retired job gets a skipped execution, which can be retried. Raises
+        ``InvalidInput`` or ``QueueFull``, and then does not remember the id.
         """
-        params, now = read_values(job.spec.params, delivery.values(job.spec.params)), self._now()
-        run = manual_execution(job, TriggerKind.MANUAL, self._new_id(), now, None, params=params)
-        request = None
-        if (delivery_id := delivery.id) is not None:
-            request = IdempotentRequest(
-                namespace=job.namespace,
-                operation=DELIVERY,
-                key=f"{job.id}:{hash_text(delivery_id)}",
-                fingerprint="",  # A sender may change the body of a repetition.
-                result=run.id,
-                created_at=now,
-            )
+        params, now = read_values(job.spec.params, delivery.values), self._now()
         actor = Actor(type="hook", id=job.id, name="trigger URL")
         caller = self.with_scope(CallerScope(namespace=job.namespace, actor=actor, address=address))
-        entry = caller._audit_entry("job.trigger", job, describe_trigger(run))
+        due = manual_execution(job, TriggerKind.MANUAL, "", now, None, params=params)
+        salt = self._new_id()
+
+        def build(
+            fire_time: Millis,
+        ) -> tuple[Execution, IdempotentRequest | None, list[AuditEntry]]:
+            run = replace(due, id=execution_id(job.id, fire_time, salt), fire_time=fire_time)
+            entry = caller._audit_entry("job.trigger", job, describe_trigger(run))
+            return run, _remember(delivery, run), [entry]
+
+        run, request, audit = build(now)
         added = await self._store.add_execution(
-            run, admit=_admit, now=now, request=request, audit=[entry]
+            run, admit=_admit, now=now, request=request, audit=audit, rebuild=build
         )
         if isinstance(added, IdempotentRequest):
-            return str(added.result), True
+            earlier = await self._store.get_execution(str(added.result))
+            return Receipt(execution_id=str(added.result), execution=earlier, repeated=True)
         stored, replaced = added
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
-        return run.id, False
+        return Receipt(execution_id=stored.id, execution=stored)
+
+    async def report_refusal(self, job: Job, reason: RefusalReason, detail: str) -> None:
+        """Store a refusal, so that it alerts. A flood of them causes one write a minute."""
+        now, key, stored_at = self._now(), (job.id, reason), self._refusals_stored_at
+        for expired in [old for old, at in stored_at.items() if not 0 <= now - at < MINUTE]:
+            del stored_at[expired]
+        if key in stored_at:
+            return
+        stored_at[key] = now
+        try:
+            await self._store.put_refusal(
+                Refusal(job_id=job.id, reason=reason, detail=detail[:500], at=now)
+            )
+        except StoreError:
+            stored_at.pop(key, None)
+            raise
 
     async def _get_job(self, ref: str) -> Job:
         return (await self._executions.with_scope(self._scope).get_job(ref)).job
@@ -121,9 +156,26 @@ class HookService(AuditedService[_Store]):
         return self._new_audit_entry(action, subject, after=after)
 
 
+def _remember(delivery: Delivery, run: Execution) -> IdempotentRequest | None:
+    if delivery.id is None:
+        return None
+    return IdempotentRequest(
+        namespace=run.namespace,
+        operation=DELIVERY,
+        key=f"{run.job_id}:{hash_text(delivery.id)}",
+        fingerprint="",  # A sender may change the body of a repetition.
+        result=run.id,
+        created_at=run.due,
+    )
+
+
 def _admit(job: Job, live: LiveCounts) -> OverlapDecision:
     if job.status is JobStatus.PAUSED:
         return OverlapDecision(state=State.SKIPPED, reason=Reason.PAUSED)
     if job.status is JobStatus.RETIRED:
         return OverlapDecision(state=State.SKIPPED, reason=Reason.RETIRED)
-    return apply_overlap_policy(job.spec.execution_overlap, live)
+    decision = admit_trigger(job.spec, live)
+    if decision.reason is Reason.QUEUE_FULL:
+        message = f"the job's queue is full, with {trigger_limit(job.spec):,} waiting runs"
+        raise QueueFull(message, wait=RETRY_AFTER)
+    return decision

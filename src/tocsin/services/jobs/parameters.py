@@ -101,6 +101,8 @@ def read_values(params: Mapping[str, Parameter], given: Mapping[str, object]) ->
             add_problem(problems, field, _unknown_message(name, params), "unknown_field")
         elif value is not None:
             values[name] = _read_value(value, params[name].pattern, field, problems)
+        elif params[name].default:  # A default such as "all" is no stand-in for "none".
+            add_problem(problems, field, "must not be null; leave it out for the default", "type")
     values = with_defaults(params, values)
     for name in params:
         if name not in values:

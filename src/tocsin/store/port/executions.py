@@ -95,6 +95,12 @@ class CancellationStore(Protocol):
         """
 
 
+Rebuild: TypeAlias = Callable[
+    [Millis], tuple[Execution, IdempotentRequest | None, Sequence[AuditEntry]]
+]
+"""Builds an execution, its request and its audit entries for another fire time."""
+
+
 class ExecutionStore(CancellationStore, Protocol):
     """Storage for executions."""
 
@@ -107,13 +113,17 @@ class ExecutionStore(CancellationStore, Protocol):
         known: KnownRetries | None = None,
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
+        rebuild: Rebuild | None = None,
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
         """Store a manually triggered execution, subject to the job's overlap policy.
 
         ``admit`` receives the locked job and its counts of unfinished executions, and returns the
         state, reason and ``queued`` flag, and whether to cancel (replace) those executions. A
         skipped execution finishes at ``now``. It is queued behind a replaced, deferred execution,
-        and behind manual retries, which are not replaced.
+        and behind manual retries, which are not replaced. If ``admit`` raises, nothing is stored.
+
+        With ``rebuild``, the execution sorts after the job's earlier triggers: if one has the same
+        fire time, or one up to a minute later, ``rebuild`` gets the millisecond after the last.
 
         Returns the stored and the replaced executions. A reused idempotency key returns the stored
         request. A reused id returns the existing execution and changes nothing, and so does a retry

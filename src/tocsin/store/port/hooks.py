@@ -5,6 +5,7 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.hooks.model import Hook
+from tocsin.domain.hooks.refusals import Refusal
 
 
 class HookStore(Protocol):
@@ -21,3 +22,12 @@ class HookStore(Protocol):
 
     async def delete_hook(self, job_id: str, *, audit: Sequence[AuditEntry] = ()) -> bool:
         """Delete a job's hook; return whether it had one."""
+
+    async def put_refusal(self, refusal: Refusal) -> None:
+        """Store a refusal in place of an earlier one with the same job and reason."""
+
+    async def list_refusals(self) -> Sequence[Refusal]:
+        """List the stored refusals, the one stored last first."""
+
+    async def delete_refusals(self, refusals: Sequence[Refusal]) -> None:
+        """Delete refusals, but not newer ones that have taken their place."""

@@ -125,12 +125,17 @@ _NOTHING_RUNS = f"""NOT EXISTS (
 def lock_queued_jobs_sql(*, lanes: bool, jobs: bool) -> str:
     """Build the query that locks the jobs whose next queued execution can start.
 
-    Bind parameters: current time, those of ``_claim_filter_sql``, limit.
+    Bind parameters: current time, those of ``_claim_filter_sql``, limit. The query skips from job
+    to job in the index, because every claim runs it and a queue can be long.
     """
     return f"""
-        WITH e AS MATERIALIZED (
-            SELECT DISTINCT ON (job_id) job_id, id, available_at, lane
-            FROM executions WHERE {QUEUED} ORDER BY job_id, id)
+        WITH RECURSIVE e AS (
+            (SELECT job_id, id, available_at, lane FROM executions
+             WHERE {QUEUED} ORDER BY job_id, id LIMIT 1)
+            UNION ALL
+            SELECT head.* FROM e CROSS JOIN LATERAL (
+                SELECT job_id, id, available_at, lane FROM executions
+                WHERE {QUEUED} AND job_id > e.job_id ORDER BY job_id, id LIMIT 1) AS head)
         SELECT j.id FROM e JOIN jobs j ON j.id = e.job_id
         WHERE e.available_at <= %s {_claim_filter_sql("e", lanes=lanes, jobs=jobs)}
           AND {_NOTHING_RUNS}
@@ -140,8 +145,9 @@ def lock_queued_jobs_sql(*, lanes: bool, jobs: bool) -> str:
 
 DUE_QUEUED = f"""
     WITH heads AS MATERIALIZED (
-        SELECT DISTINCT ON (job_id) id FROM executions
-        WHERE job_id = ANY (%s::uuid[]) AND {QUEUED} ORDER BY job_id, id)
+        SELECT head.id FROM unnest(%s::uuid[]) AS locked (job_id) CROSS JOIN LATERAL (
+            SELECT id FROM executions
+            WHERE job_id = locked.job_id AND {QUEUED} ORDER BY job_id, id LIMIT 1) AS head)
     SELECT {_E_COLUMNS}, j.version
     FROM executions e JOIN jobs j ON j.id = e.job_id
     WHERE e.id IN (SELECT id FROM heads) AND {_add_table_alias(QUEUED)} AND e.available_at <= %s
@@ -196,6 +202,7 @@ LOCK_LIVE = f"""
 ADVISORY_LOCK = "SELECT pg_advisory_xact_lock(%s)"
 LIVE_COUNTS = f"""
     SELECT job_id, count(*) FILTER (WHERE NOT queued), count(*) FILTER (WHERE queued),
+           count(*) FILTER (WHERE queued AND trigger = '{TriggerKind.MANUAL.value}'),
            bool_or(trigger = '{TriggerKind.BACKFILL.value}')
     FROM executions WHERE job_id = ANY (%s::uuid[]) AND {LIVE} AND {PAST_PARENTS}
     GROUP BY job_id"""  # noqa: S608

@@ -222,8 +222,10 @@ class PostgresStatements(PostgresReportStatements):
         """Count each job's running and queued executions."""
         rows = raw_connection(conn).execute(LIVE_COUNTS, (array_literal(job_ids),))
         return {
-            job_id: LiveCounts(running=running, queued=queued, backfilling=bool(backfilling))
-            for job_id, running, queued, backfilling in rows
+            job_id: LiveCounts(
+                running=running, queued=queued, triggered=triggered, backfilling=bool(backfilling)
+            )
+            for job_id, running, queued, triggered, backfilling in rows
         }
 
     def planned_fires(

@@ -137,7 +137,9 @@ NEXT_DUE_PAST_BUSY = tuple(
 """Parameters: after, busy lanes. Returns the next due instant and the search horizon."""
 
 LIVE_COUNTS = f"""
-    SELECT job_id, sum(NOT queued), sum(queued), max(trigger = '{TriggerKind.BACKFILL.value}')
+    SELECT job_id, sum(NOT queued), sum(queued),
+           sum(queued AND trigger = '{TriggerKind.MANUAL.value}'),
+           max(trigger = '{TriggerKind.BACKFILL.value}')
     FROM executions INDEXED BY executions_live
     WHERE job_id IN {_LIST} AND {LIVE} AND {PAST_PARENTS}
     GROUP BY job_id"""  # noqa: S608  # put together from constants

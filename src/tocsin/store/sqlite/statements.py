@@ -202,10 +202,13 @@ class SqliteStatements(SqliteReportStatements):
 
     def count_unfinished(self, conn: Connection, job_ids: Sequence[str]) -> dict[str, LiveCounts]:
         """Count each job's running and queued executions."""
-        rows = _fetch_by_ids(conn, LIVE_COUNTS, job_ids, ("id", "running", "queued", "backfilling"))
+        names = "id", "running", "queued", "triggered", "backfilling"
+        rows = _fetch_by_ids(conn, LIVE_COUNTS, job_ids, names)
         return {
-            job_id: LiveCounts(running=running, queued=queued, backfilling=bool(backfilling))
-            for job_id, running, queued, backfilling in rows
+            job_id: LiveCounts(
+                running=running, queued=queued, triggered=triggered, backfilling=bool(backfilling)
+            )
+            for job_id, running, queued, triggered, backfilling in rows
         }
 
     def planned_fires(

@@ -10,11 +10,12 @@ from tocsin.domain.alerts.job_deadlines import Allowance, next_fire_time
 from tocsin.domain.alerts.overdue_jobs import SKIP_WINDOW, JobActivity
 from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy, Rule
 from tocsin.domain.alerts.subjects import as_subject
+from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.alerts.job_deadlines import lost_periods
 from tocsin.store.sql.alerts.policies import load_policies
 from tocsin.store.sql.alerts.tables import (
@@ -61,6 +62,17 @@ _UNFINISHED = (
 )
 _UNSTARTED = _UNFINISHED.where(
     executions.c.state == State.PENDING.value, ~executions.c.queued, executions.c.attempt_count == 0
+)
+_OLDEST_UNFINISHED = (
+    select(executions.c.id)
+    .where(executions.c.job_id == bindparam("of"), text(LIVE), text(PAST_PARENTS))
+    .order_by(executions.c.id)
+    .limit(1)
+)
+_BEFORE = (
+    _OF_JOB.where(executions.c.id < bindparam("before"), executions.c.state != State.SKIPPED.value)
+    .order_by(executions.c.id.desc())
+    .limit(RECENT)
 )
 _AWAITING_PARENTS = (
     _OF_JOB.where(text(LIVE), text(AWAITS_PARENTS)).order_by(executions.c.id).limit(RECENT)
@@ -109,6 +121,7 @@ def load_activities(
                 spec=None if job is None else job.spec,
                 max_wait=0 if key is None else pools.max_wait(key),
                 longest_run=rule.longest,
+                queue_moved_at=_find_queue_progress(conn, job),
             ),
             subject=subjects.get(job_id),
             dismissed_at=dismissed.get(job_id) or 0,
@@ -152,10 +165,23 @@ def _timer_due(timer: Row[Any] | None, job: Job | None) -> Millis | None:
     return due
 
 
+def _find_queue_progress(conn: Connection, job: Job | None) -> Millis:
+    """Return ``Allowance.queue_moved_at``."""
+    if job is None or job.spec.overlap is Overlap.ALLOW:
+        return 0
+    if (oldest := conn.scalar(_OLDEST_UNFINISHED, {"of": job.id})) is None:
+        return 0
+    ahead = _decode(conn.execute(_BEFORE, {"of": job.id, "before": oldest}).all())
+    ends = (run.finished_at or 0 for run in ahead if not is_for_scheduled_time(run, job.spec))
+    return max(ends, default=0)
+
+
 def _with_unfinished_runs(conn: Connection, activity: JobActivity, now: Millis) -> JobActivity:
     """Add the unfinished runs with the earliest deadlines that a user has not dismissed."""
     allowance, of_job = activity.allowance, {"of": activity.job_id, "now": now}
     first = activity.dismissed_at - allowance.wait
+    if allowance.queue_moved_at > activity.dismissed_at:
+        first = 0  # The dismissed runs have new deadlines.
     limit = max(RECENT, activity.rule.failures)
     oldest = {**of_job, "first": first - allowance.run_time(running=True), "limit": limit}
     rows = {row.id: row for row in conn.execute(_UNFINISHED, oldest)}

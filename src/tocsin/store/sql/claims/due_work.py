@@ -21,7 +21,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
 )
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.executions.after_attempt import cancellation_reason
-from tocsin.domain.executions.model import Execution, Reason, State, close_execution
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy, Overlap
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_work_quota
@@ -279,7 +279,10 @@ class ClaimTransaction:
         if pool is None and self._left[execution.exact] <= 0:
             return False
         if execution.queued and (live := self._live.get(job_id)) is not None:
-            self._live[job_id] = replace(live, running=live.running + 1, queued=live.queued - 1)
+            triggered = live.triggered - (execution.trigger is TriggerKind.MANUAL)
+            self._live[job_id] = replace(
+                live, running=live.running + 1, queued=live.queued - 1, triggered=triggered
+            )
         if pool is not None:
             self._waiters.append((execution, pool))
             return True

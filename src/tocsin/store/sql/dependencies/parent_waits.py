@@ -14,6 +14,7 @@ from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     apply_overlap_policy,
+    is_for_scheduled_time,
     is_replaceable,
     queue_on_overlap,
 )
@@ -247,7 +248,7 @@ class WaitResolver:
         if (counts := live.get(job.id)) is None:
             return []
         admit = apply_overlap_policy if run.trigger is TriggerKind.SCHEDULE else queue_on_overlap
-        admission = admit(overlap, counts)
+        admission = admit(overlap, counts, scheduled=is_for_scheduled_time(run, job.spec))
         if (admission.state.final or admission.replaces) and not may_end:
             return []
         if admission.state.final:
@@ -258,8 +259,8 @@ class WaitResolver:
         if overlap is Overlap.REPLACE:
             del live[job.id]  # The next of its runs must find this one stored.
         else:
-            live[job.id] = LiveCounts(
-                running=counts.running + (not queued), queued=counts.queued + queued
+            live[job.id] = replace(
+                counts, running=counts.running + (not queued), queued=counts.queued + queued
             )
         return [replace(run, queued=queued)]
 

@@ -16,14 +16,14 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.claims.misfire_and_overlap import LiveCounts, is_replaceable
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port import (
     AdmissionCheck,
     ExecutionStore,
     IdempotentRequest,
 )
-from tocsin.store.port.executions import KnownRetries
+from tocsin.store.port.executions import KnownRetries, Rebuild
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
@@ -61,6 +61,17 @@ _RETRIES = select(*WITHOUT_BODIES).where(
     executions.c.retry_of.is_not(None) | (executions.c.trigger == TriggerKind.BACKFILL.value),
 )
 _RETRIES_OF_PERIOD = _RETRIES.where(executions.c.original_fire_time == bindparam("period"))
+_LAST_TRIGGER = (
+    select(executions.c.fire_time)
+    .where(
+        executions.c.job_id == bindparam("job_id"),
+        executions.c.id >= bindparam("first"),
+        executions.c.id < bindparam("before"),
+        executions.c.trigger == TriggerKind.MANUAL.value,
+    )
+    .order_by(executions.c.id.desc())
+    .limit(1)
+)
 _LOCK_JOB = select(*READ_JOB).where(jobs.c.id == bindparam("job_id")).with_for_update()
 
 
@@ -90,6 +101,15 @@ def _find_concurrent_retry(
         if same_period and row.id not in known.executions:
             return find_execution(conn, row.id)
     return None
+
+
+def _find_later_trigger(conn: Connection, execution: Execution) -> Millis | None:
+    """Return the fire time of the last trigger that may sort after a new execution."""
+    first, before = (min_id_at_time(execution.fire_time + ahead) for ahead in (0, MINUTE))
+    found: Millis | None = conn.scalar(
+        _LAST_TRIGGER, {"job_id": execution.job_id, "first": first, "before": before}
+    )
+    return found
 
 
 class SqlExecutions(StoreBase, ExecutionStore):
@@ -140,6 +160,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
         known: KnownRetries | None = None,
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
+        rebuild: Rebuild | None = None,
     ) -> tuple[Execution, Sequence[Execution]] | IdempotentRequest:
         conn = tx.conn
         job_id = execution.job_id
@@ -148,6 +169,8 @@ class SqlExecutions(StoreBase, ExecutionStore):
         taken = find_duplicate_request(conn, request)
         if taken is not None:
             return taken
+        if rebuild is not None and (last := _find_later_trigger(conn, execution)) is not None:
+            execution, request, audit = rebuild(last + 1)
         existing = find_execution(conn, execution.id)
         if existing is None and known is not None:
             existing = _find_concurrent_retry(conn, execution, known)

@@ -1,19 +1,27 @@
 """The SQL implementation of ``HookStore``."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
+import msgspec
 from msgspec.structs import asdict
 from sqlalchemy import Connection, delete, select
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.hooks.model import Hook
+from tocsin.domain.hooks.refusals import Refusal
 from tocsin.store.port.hooks import HookStore
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, set_metadata
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.hooks.tables import job_hooks
+
+_REFUSALS = "hook_refusals"
+"""The metadata key of all refusals, which are rare and soon deleted."""
+
+_decode_refusals = msgspec.json.Decoder(list[Refusal]).decode
 
 
 class SqlHooks(StoreBase, HookStore):
@@ -44,6 +52,30 @@ class SqlHooks(StoreBase, HookStore):
         if found:
             write_audit(tx.conn, self._statements, audit)
         return found
+
+    @override
+    @write_transaction
+    def put_refusal(self, tx: Transaction, refusal: Refusal) -> None:
+        key = refusal.job_id, refusal.reason
+        _change_refusals(tx.conn, [refusal], lambda old: (old.job_id, old.reason) != key)
+
+    @override
+    @read_transaction
+    def list_refusals(self, conn: Connection) -> Sequence[Refusal]:
+        return _decode_refusals(get_metadata(conn, _REFUSALS) or "[]")
+
+    @override
+    @write_transaction
+    def delete_refusals(self, tx: Transaction, refusals: Sequence[Refusal]) -> None:
+        _change_refusals(tx.conn, [], lambda old: old not in refusals)
+
+
+def _change_refusals(
+    conn: Connection, added: Sequence[Refusal], keep: Callable[[Refusal], bool]
+) -> None:
+    before = lock_metadata(conn, _REFUSALS, "[]")
+    after = msgspec.json.encode([*added, *filter(keep, _decode_refusals(before))])
+    set_metadata(conn, _REFUSALS, after.decode(), if_value=before)
 
 
 def _load_hook(conn: Connection, **key: str) -> Hook | None:

@@ -1,0 +1,74 @@
+"""Deliveries as large as GitHub's are accepted, in memory that stays near their size."""
+
+import json
+import tracemalloc
+from urllib.parse import urlencode
+
+import pytest
+
+from tests.api.harness import serving
+from tests.api.hooks.test_trigger_urls import PARAMS, PUSH, READ, call, new_url
+from tests.support.stores import InMemory
+
+MB = 1_000_000
+FORM = {"content-type": "application/x-www-form-urlencoded"}
+
+
+@pytest.fixture
+async def api():
+    async with serving(InMemory()) as api:
+        yield api
+
+
+async def stream(megabytes):
+    yield json.dumps(PUSH).encode()[:-1] + b', "more": ['
+    for _ in range(megabytes * 10):
+        yield b"{}, " * 25_000
+    yield b"{}]}"
+
+
+async def measure_peak(awaitable):
+    tracemalloc.start()
+    try:
+        return await awaitable, tracemalloc.get_traced_memory()[1]
+    finally:
+        tracemalloc.stop()
+
+
+@pytest.mark.parametrize(("params", "limit"), [({}, 3 * MB), (PARAMS, 70 * MB)])
+async def test_25_megabytes_are_accepted(api, params, limit):
+    await api.create(name="job", schedule=None, params=params)
+    response, peak = await measure_peak(call(api, await new_url(api), content=stream(25)))
+    run = await api.store.get_execution(response["execution_id"])
+    assert (run.context and run.context.params) == (READ if params else None)
+    assert peak < limit
+
+
+@pytest.mark.parametrize("as_form", [False, True])
+async def test_a_large_body_is_read_like_a_small_one(api, as_form):
+    params = PARAMS | {
+        "absent": {"default": "none", "path": "commits.999.id"},
+        "dotted": {"path": "a.b"},
+    }
+    await api.create(name="job", schedule=None, params=params)
+    commits = PUSH["commits"] + [{"message": "ü+% " * 500}] * 500
+    text = json.dumps(PUSH | {"commits": commits, "a.b": "ü"}, ensure_ascii=False)
+    body = (
+        {"content": urlencode({"payload": text}), "headers": FORM} if as_form else {"content": text}
+    )
+    response = await call(api, await new_url(api), **body)
+    run = await api.store.get_execution(response["execution_id"])
+    assert run.context.params == READ | {"absent": "none", "dotted": "ü"}
+
+
+@pytest.mark.parametrize("body", [b'{"ref": "' + b"x" * 2 * MB, b"[" * 2 * MB], ids=["cut", "deep"])
+async def test_a_large_body_must_be_valid(api, body):
+    await api.create(name="job", schedule=None, params=PARAMS)
+    await call(api, await new_url(api), 422, content=body)
+
+
+async def test_a_body_beyond_the_limit_is_refused_with_an_alert(api):
+    await api.create(name="job", schedule=None)
+    await call(api, await new_url(api), 413, content=stream(34))
+    (refusal,) = await api.store.list_refusals()
+    assert (refusal.reason, "33,554,432 bytes" in refusal.detail) == ("size", True)
