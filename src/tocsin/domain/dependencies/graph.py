@@ -12,6 +12,7 @@ from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
+from tocsin.domain.schedule.pinned_runs import keep_pins
 
 MAX_NAMED = 5
 """An error names at most this many jobs."""
@@ -29,7 +30,7 @@ def follow_parents(spec: JobSpec, parents: Sequence[Job | Monitor | None]) -> Jo
     schedule = spec.schedule
     if spec.inherits_schedule and (first := parents[0]) is not None:
         if first.spec.schedule is not None:
-            schedule = replace(first.spec.schedule, jitter=0)
+            schedule = keep_pins(schedule, replace(first.spec.schedule, jitter=0))
         elif not after[0].standby:  # A standby keeps its times, and so reports what it cannot tell.
             schedule = Schedule(kind=OnDemand())
     return replace(spec, after=after, schedule=schedule)

@@ -19,6 +19,7 @@ from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.codec import json_text, spec_to_json
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, same_spec
+from tocsin.domain.jobs.rescheduling import reschedule
 from tocsin.domain.runners.warnings import describe_retirement
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value
@@ -190,7 +191,12 @@ def plan_edit(
 
     # An unchanged schedule keeps its timer, so overdue fires still run. ``last_planned`` may lie
     # beyond the timer if the clock was set back.
-    fire_at = view.next_fire_at if old.status is JobStatus.ACTIVE and not rescheduled else None
+    fire_at, skipped = view.next_fire_at, view.skipped_fire_at
+    if rescheduled:
+        schedule, fire_at, skipped = reschedule(old, spec.schedule, skipped, now, last_planned)
+        spec = replace(spec, schedule=schedule)
+    if old.status is not JobStatus.ACTIVE:
+        fire_at = None
     if fire_at is None:
         fire_at = next_fire(spec, now=now, last_planned=last_planned)
     can_run = fire_at is not None or spec.schedule.is_on_demand
@@ -206,9 +212,6 @@ def plan_edit(
         status = JobStatus.COMPLETED
     if unchanged and status is old.status:
         return None
-    skipped = view.skipped_fire_at
-    if skipped is not None and spec.schedule.next_after(skipped - 1) != skipped:
-        skipped = None
     job = _next_version(
         replace(old, name=name, spec=spec, status=status, skipped_fire_at=skipped), now
     )

@@ -7,6 +7,7 @@ from typing import Any, TypeAlias
 
 from tocsin.domain.instant import MINUTE, Millis, format_instant
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.rescheduling import reschedule
 from tocsin.domain.rehearsal.bursts import find_peak_minute, max_calls_per_minute
 from tocsin.domain.rehearsal.changes import fire_change_findings
 from tocsin.domain.rehearsal.date_format import LocalDays
@@ -85,11 +86,13 @@ def rehearse(
     *,
     crowd: int = BURST_THRESHOLD,
     took: Mapping[str, Millis] | None = None,
+    now: Millis | None = None,
 ) -> Rehearsal:
     """Compare the fire times in ``[since, until)`` before and after job changes.
 
     A host that gets ``crowd`` calls in a minute is reported, counting the unchanged ``other_jobs``
-    too. ``took`` maps each job's name to the duration of its last run.
+    too. ``took`` maps each job's name to the duration of its last run. With ``now``, the time
+    of the changes, runs that move into the past are reported.
     """
     groups: dict[tuple[Schedule | None, Schedule | None, bool], list[Job]] = defaultdict(list)
     for change in changes:
@@ -123,6 +126,8 @@ def rehearse(
             host, jobs_before, jobs_after, since=since, until=until, threshold=crowd
         )
     found += _parent_findings(changes, other_jobs, since, until)
+    if now is not None:
+        found += _overdue_findings(changes, now)
     new = sum(change.before is None for change in changes)
     gone = sum(change.after is None for change in changes)
     return Rehearsal(
@@ -136,6 +141,23 @@ def rehearse(
         fires_after=fires_after,
         findings=merge_findings(found),
     )
+
+
+def _overdue_findings(changes: Sequence[ProposedChange], now: Millis) -> Iterator[Finding]:
+    rest = "a run that moves into the past, so the misfire policy may start it at once"
+    for change in changes:
+        job, after = change.before, _active_schedule(change.after)
+        if job is None or after is None or _active_schedule(job) in (None, after):
+            continue
+        if (at := reschedule(job, after, None, now, None).overdue) is not None:
+            yield Finding(
+                kind=Kind.MOVED,
+                jobs=[job.name],
+                fires=1,
+                one=f"has {rest}",
+                many=f"have {rest}",
+                at=at,
+            )
 
 
 def _parent_findings(

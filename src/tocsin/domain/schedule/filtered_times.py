@@ -16,7 +16,7 @@ from tocsin.domain.schedule.cron_syntax_and_day_rule import CronFields, DayRule
 from tocsin.domain.schedule.kinds import FireTimes, OnCalendar, ScheduleKind
 from tocsin.domain.schedule.oncalendar import CalendarTimes, LineTimes, parse_calendar_line
 from tocsin.domain.schedule.open_days import MAX_CLOSED_RUN, date_to_day
-from tocsin.domain.schedule.when_closed_and_repeat import WHOLE_DAY, DayFilter
+from tocsin.domain.schedule.when_closed_and_repeat import NO_DAY, WHOLE_DAY, DayFilter
 from tocsin.domain.schedule.zones import zone_offsets
 
 _ALL_MONTHS = frozenset(range(1, 13))
@@ -76,7 +76,7 @@ def local_to_instant(day: int, second: int, timezone: str) -> Millis:
 def _find_gaps(rule: DayRule, days: DayFilter, timezone: str) -> Iterator[range]:
     """Yield, in order, the instants without runs on the days that pins have split."""
     split = {day for pin in days.pins for day in (pin.day, days.day_of(pin.nominal))}
-    for day in sorted(day for day in split if day is not None):
+    for day in sorted(day for day in split if day is not None and day != NO_DAY):
         parts = sorted((part.start, part.stop) for part in _active_seconds(rule, days, day) if part)
         reached = 0
         for start, stop in [*parts, (WHOLE_DAY, WHOLE_DAY)] if parts else ():

@@ -149,6 +149,10 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
             return None
         return found
 
+    def fires_at(self, instant: Millis) -> bool:
+        """Whether an instant is a fire time."""
+        return self.next_after(instant - 1) == instant
+
     def count(self, since: Millis, until: Millis) -> int:
         """Count the fire times in ``[since, until)`` without listing them.
 
@@ -243,8 +247,8 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
         }
 
     def to_stored_json(self) -> dict[str, Any]:
-        """Encode the schedule with its copy of the calendar's days."""
-        if self.days is None or self.days.calendar is None:
+        """Encode the schedule with its copy of the calendar's days, and its pins."""
+        if self.days is None or not (self.days.calendar or self.days.pins):
             return self.to_json()
         return self.to_json() | self.days.state_to_json()
 

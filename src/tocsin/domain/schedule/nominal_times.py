@@ -45,7 +45,7 @@ def moved_time(schedule: Schedule, nominal: Millis) -> Millis | None:
             return None
         if day != local[0]:
             found = local_to_instant(day, local[1], schedule.timezone)
-    return found if schedule.next_after(found - 1) == found else None
+    return found if schedule.fires_at(found) else None
 
 
 def nominal_schedule(schedule: Schedule) -> Schedule:

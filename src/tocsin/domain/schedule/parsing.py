@@ -165,7 +165,7 @@ def schedule_from_json(data: Mapping[str, Any]) -> Schedule:
     schedule = _build_schedule(
         *kind, data["timezone"], data["starts_at"], data["ends_at"], data["jitter"]
     )
-    if "calendar" in data or "repeat" in data:
+    if "calendar" in data or "repeat" in data or "pins" in data:
         return replace(schedule, days=day_filter_from_json(data))
     return schedule
 

@@ -25,6 +25,9 @@ DAY_FIELDS = ("calendar", "when_closed", "business_day", "repeat")
 WHOLE_DAY = 86_400
 """Seconds on the local clock."""
 
+NO_DAY = -1
+"""The day of pinned runs that do not take place, because they did at other times of the day."""
+
 
 class WhenClosed(StrEnum):
     """What happens to the runs of a closed day."""
@@ -49,7 +52,7 @@ class Repeat(Value, frozen=True, kw_only=True):
 
 
 class PinnedRuns(NamedTuple):
-    """Runs that were due before their calendar was edited, and so stay where they were."""
+    """Runs that were due before an edit, and so stay where they were."""
 
     nominal: int
     day: int
@@ -84,7 +87,7 @@ class DayFilter(Value, frozen=True, kw_only=True, cache_hash=True):
         """Return the day on which the run for a second of a nominal day takes place."""
         for pin in self.pins:
             if pin.nominal == nominal and second < pin.until:
-                return pin.day
+                return None if pin.day == NO_DAY else pin.day
         return self.day_of(nominal)
 
     def day_of(self, nominal: int) -> int | None:

@@ -88,6 +88,7 @@ class RehearsalService:
                 until,
                 crowd=crowd or BURST_THRESHOLD,
                 took=took,
+                now=self._now(),
             )
 
     async def rehearse_current(self, timeline: TimelineService) -> tuple[Rehearsal, int]:

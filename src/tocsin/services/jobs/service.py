@@ -20,6 +20,7 @@ from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json, same_spec
 from tocsin.domain.runners import managed_jobs
 from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.pinned_runs import keep_pins
 from tocsin.domain.targets.base import Target
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import with_calendar
@@ -530,12 +531,15 @@ class JobService(AuditedService[_Store]):
             require_inherited_interval(spec, self._defaults.min_interval, job)
             definition = replace(definition, spec=spec)
         limits = await self.namespace_limits.get()
-        limits.check_schedule(job.namespace, definition.spec.schedule, job.spec.schedule)
+        schedule = keep_pins(job.spec.schedule, definition.spec.schedule)
+        limits.check_schedule(job.namespace, schedule, job.spec.schedule)
         await require_format(
             self._store, now, "job", spec_to_json(definition.spec), spec_to_json(job.spec)
         )
         await self.check_references(definition.spec, job.spec.target)
-        spec = structs.replace(definition.spec, managed_by=runner, paused_in_file=paused)
+        spec = structs.replace(
+            definition.spec, schedule=schedule, managed_by=runner, paused_in_file=paused
+        )
         return replace(definition, spec=spec)
 
     async def check_references(self, spec: JobSpec, previous: Target | None = None) -> None:
