@@ -5,13 +5,15 @@ import { earlyFetch } from "./early";
 import { ApiError } from "./problem";
 import type { Problem, paths } from "./schema";
 
-/** The session's values for request headers; set by `session.tsx`. */
+/** The session's values for request headers; set by `session.tsx` and `Toasts.tsx`. */
 export const requestContext: {
   csrf: string | null;
   namespace: string | null;
   /** Called when a request returns 401. */
   onSignedOut: () => void;
-} = { csrf: null, namespace: null, onSignedOut: () => {} };
+  /** Called with the `Tocsin-Warning` of a change that succeeded. */
+  onWarning: (text: string) => void;
+} = { csrf: null, namespace: null, onSignedOut: () => {}, onWarning: () => {} };
 
 const SAFE_METHODS = new Set(["GET", "HEAD", "OPTIONS"]);
 
@@ -22,9 +24,12 @@ const sessionMiddleware: Middleware = {
     }
     return request;
   },
-  onResponse({ response }) {
+  onResponse({ request, response }) {
     serverTime.synchronize(response.headers.get("date"));
     if (response.status === 401) requestContext.onSignedOut();
+    const warning = response.headers.get("tocsin-warning");
+    if (warning && response.ok && !SAFE_METHODS.has(request.method))
+      requestContext.onWarning(warning);
     return response;
   },
 };

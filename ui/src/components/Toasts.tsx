@@ -1,11 +1,44 @@
-import { Notifications } from "@mantine/notifications";
+import { Notifications, notifications } from "@mantine/notifications";
 import { useEffect } from "react";
+import { requestContext } from "../api/client";
+import { capitalize } from "../lib/text";
 
 /** Distance between the toasts and the edge of the window. */
 const MARGIN = 16;
+const MAX_WARNINGS_SHOWN = 3;
+
+/** The server's warnings that the user has not closed yet. */
+const warnings = new Set<string>();
+
+/** Warnings share one toast, because a bulk action can get one for each job. */
+function showWarning(text: string): void {
+  const send = warnings.size > 0 ? notifications.update : notifications.show;
+  warnings.add(text);
+  const more = warnings.size - MAX_WARNINGS_SHOWN;
+  send({
+    id: "warnings",
+    color: "yellow",
+    title: "Warning",
+    autoClose: false,
+    onClose: () => warnings.clear(),
+    message: (
+      <>
+        {[...warnings].slice(0, MAX_WARNINGS_SHOWN).map((warning) => (
+          <div key={warning} className="wrap">
+            {capitalize(warning)}
+          </div>
+        ))}
+        {more > 0 && `and ${more} more`}
+      </>
+    ),
+  });
+}
 
 /** Shows toasts at the bottom right, or at the top while they would cover the keyboard focus. */
 export function Toasts() {
+  useEffect(() => {
+    requestContext.onWarning = showWarning;
+  }, []);
   useEffect(() => {
     const stack = document.querySelector<HTMLElement>(".toasts[data-position=bottom-right]");
     if (!stack) return;
