@@ -38,6 +38,7 @@ from tocsin.api.monitors import metrics as monitor_metrics
 from tocsin.api.monitors import routes as monitors
 from tocsin.api.monitors.healthchecks_auth import HealthchecksAuthMiddleware
 from tocsin.api.monitors.ping_urls import PingMiddleware
+from tocsin.api.periods import routes as periods
 from tocsin.api.pools import routes as pools
 from tocsin.api.reliability import routes as reliability
 from tocsin.api.resources import owners, plans
@@ -81,6 +82,7 @@ RESOURCES = {
     jobs: "jobs",
     previews: "schedules",
     calendars: "schedules",
+    periods: "executions",
     backfills: "executions",
     executions: "executions",
     deferred_reports: "executions",

@@ -128,6 +128,12 @@ FILE_PAUSE = Feature(5, "job", "paused")
 RETIREMENT = Feature(5, "retired job")
 """What a runner's file can do to a job, and no request can."""
 
+REPAIR = Feature(5, "repair")
+"""An older node would ignore its triggered periods, and repeat those that are done."""
+
+SUPERSESSION = Feature(5, "superseded run")
+"""Until every node can read this reason, such a run has the reason ``changed``."""
+
 
 def current_format() -> int:
     """Return the format that this version publishes."""

@@ -42,6 +42,7 @@ from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration import RegistrationService
 from tocsin.services.monitors.service import MonitorService
+from tocsin.services.periods.service import PeriodService
 from tocsin.services.pools.service import PoolService
 from tocsin.services.reliability.digests import DigestService
 from tocsin.services.reliability.service import ReliabilityService
@@ -97,6 +98,7 @@ class Services(ResourceServices):
     command_runs: CommandRunService
     retries: RetryService
     backfills: BackfillService
+    periods: PeriodService
     trials: TrialService
     stats: StatsService
     insights: JobHistoryService
@@ -249,11 +251,12 @@ def make_services(
         runner_polls=polls,
         command_runs=runs,
         retries=RetryService(
-            now=now, store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
+            store=store, executions=executions, jobs=jobs, scheduler=retry_scheduler
         ),
         backfills=BackfillService(
             store=store, bus=bus, executions=executions, now=now, new_id=new_id
         ),
+        periods=PeriodService(store=store, executions=executions, now=now),
         trials=TrialService(
             call=call,
             render=render,

@@ -101,7 +101,6 @@ async def test_a_failure_in_a_diamond_is_one_incident_until_all_have_recovered(s
     await diamond(site)
     await site.go("12T01:00")
     await site.end("a", ok=False)
-    assert await site.incidents() == [{"a": "failed", "b": "late", "c": "late"}]
     assert await site.incidents() == [{"a": "failed", "b": "late", "c": "late", "d": "late"}]
     assert await site.go("13T01:00") == ["a"]
     assert await site.end("a") == ["b", "c"]
@@ -212,13 +211,13 @@ async def test_edits_and_pauses_apply_to_a_waiting_run(site):
     assert await site.outcomes("paused") == [("cancelled", "paused")]
 
 
-async def test_a_rescheduled_parent_is_paired_again_and_its_last_run_still_counts(site):
+async def test_a_waiting_run_keeps_its_period_when_the_parent_is_rescheduled(site):
     await site.job("load", "0 1 * * *")
     await site.job("report", "30 8 * * *", after=["load"])
     await site.go("12T01:00")
     await site.go("12T08:30")
     await site.patch("load", schedule={"cron": "0 7 * * *"})
-    assert await site.needs("report") == [("load", "12T07:00", False)]
+    assert await site.needs("report") == [("load", "12T01:00", False)]
     assert await site.end("load") == ["report"]
     await site.go("13T07:00")
     assert await site.go("13T08:30") == []

@@ -961,7 +961,7 @@ export interface paths {
         put?: never;
         /**
          * Run a job's past periods
-         * @description Runs the periods without a success or an unfinished run, one at a time and oldest first. The range may have up to 20,000 scheduled times.
+         * @description Runs the open, dropped and uncertain periods, one at a time and oldest first. The range may have up to 20,000 scheduled times.
          */
         post: operations["startBackfill"];
         delete?: never;
@@ -1121,6 +1121,40 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/jobs/{ref}/periods": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List a job's periods with their state */
+        get: operations["listPeriods"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/periods:grid": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get the periods of a job's whole chain */
+        get: operations["getPeriodGrid"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs/{ref}/preview": {
         parameters: {
             query?: never;
@@ -1132,6 +1166,43 @@ export interface paths {
         get: operations["previewJob"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/repairs": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Repair a job and its descendants
+         * @description Runs their open periods, and those of their ancestors that these need, as one backfill for each job. Lists the periods that need a user's decision.
+         */
+        post: operations["startRepair"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/repairs:preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** List what a repair would run and leave */
+        post: operations["previewRepair"];
         delete?: never;
         options?: never;
         head?: never;
@@ -3044,7 +3115,7 @@ export interface components {
         BackfillIn: {
             /**
              * All
-             * @description Also run the periods that succeeded.
+             * @description Also run the periods that are done, waived or unknown.
              */
             all?: boolean | null;
             /**
@@ -3093,6 +3164,11 @@ export interface components {
              * @description Not run, for lack of a parent's success.
              */
             blocked: number;
+            /**
+             * Children
+             * @description Their progress.
+             */
+            children: components["schemas"]["ChildBackfillOut"][];
             /**
              * Created At
              * Format: date-time
@@ -3144,7 +3220,7 @@ export interface components {
             last: string;
             /**
              * Left Out
-             * @description Further periods, which other runs cover.
+             * @description Further periods, which need no run.
              */
             left_out: number;
             /**
@@ -3158,6 +3234,11 @@ export interface components {
             };
             /** Remaining */
             remaining: number;
+            /**
+             * Repair
+             * @description Whether it is part of a repair.
+             */
+            repair: boolean;
             /** @description `failed` if it has ended with failed or blocked periods. */
             state: components["schemas"]["BackfillState"];
             /** Succeeded */
@@ -3202,7 +3283,7 @@ export interface components {
             scheduled: number;
             /**
              * Succeeded
-             * @description Left out, because they have succeeded.
+             * @description Left out, because they are done or waived.
              */
             succeeded: number;
             /** Timezone */
@@ -3214,7 +3295,7 @@ export interface components {
             total: number;
             /**
              * Unfinished
-             * @description Left out, because a run is unfinished.
+             * @description Left out, because they are in progress.
              */
             unfinished: number;
         };
@@ -3678,6 +3759,12 @@ export interface components {
             used: number;
         };
         /**
+         * Cause
+         * @description Why a period has its state, where the ``Reason`` of a run does not say.
+         * @enum {string}
+         */
+        Cause: "running" | "waiting" | "blocked" | "expected" | "succeeded" | "window" | "standby" | "unconfirmed" | "failed" | "missed" | "cancelled" | "history_expired" | "schedule_changed" | "before_creation" | "not_started" | "no_run";
+        /**
          * ChannelIn
          * @description An alert destination.
          */
@@ -3807,6 +3894,27 @@ export interface components {
             name: string;
             /** Ok */
             ok: boolean;
+        };
+        /**
+         * ChildBackfillOut
+         * @description The progress of a backfill that follows another.
+         */
+        ChildBackfillOut: {
+            /** Blocked */
+            blocked: number;
+            /** Failed */
+            failed: number;
+            /** Job Id */
+            job_id: string;
+            /** Job Name */
+            job_name: string;
+            /** Remaining */
+            remaining: number;
+            state: components["schemas"]["BackfillState"];
+            /** Succeeded */
+            succeeded: number;
+            /** Total */
+            total: number;
         };
         /**
          * ChildOut
@@ -5129,6 +5237,129 @@ export interface components {
              * @description Whether it waits for a runner.
              */
             waiting?: boolean;
+        };
+        /**
+         * GridCellOut
+         * @description A row's period in one column. Of several, it is the one that most needs attention.
+         */
+        GridCellOut: {
+            /**
+             * Count
+             * @description The row's periods in this column.
+             */
+            count: number;
+            /**
+             * Custom
+             * @description Whether it has its own body or parameters.
+             */
+            custom: boolean;
+            /**
+             * Description
+             * @description The reason as a sentence.
+             */
+            description: string;
+            /**
+             * Executions
+             * @description The newest 20.
+             */
+            executions: components["schemas"]["PeriodRunOut"][];
+            /**
+             * Fire Time
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            fire_time: string;
+            /**
+             * Nominal Time
+             * Format: date-time
+             * @description The time before a calendar moved it.
+             * @example 2026-12-24T18:00:00Z
+             */
+            nominal_time: string;
+            /**
+             * Params
+             * @description Those of a custom period.
+             */
+            params: {
+                [key: string]: string;
+            } | null;
+            /** Reason */
+            reason: components["schemas"]["Cause"] | components["schemas"]["Reason"];
+            state: components["schemas"]["PeriodState"];
+            /**
+             * Trigger Id
+             * @description The execution of the trigger that began it, here or in a parent.
+             */
+            trigger_id: string | null;
+        };
+        /**
+         * GridColumnOut
+         * @description A period of the job whose grid this is.
+         */
+        GridColumnOut: {
+            /**
+             * Fire Time
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            fire_time: string;
+            /** Trigger Id */
+            trigger_id: string | null;
+        };
+        /**
+         * GridOut
+         * @description The jobs and monitors that are linked to a job, by that job's periods.
+         */
+        GridOut: {
+            /**
+             * Columns
+             * @description Oldest first.
+             */
+            columns: components["schemas"]["GridColumnOut"][];
+            /**
+             * More Jobs
+             * @description Whether distant ones are left out.
+             */
+            more_jobs: boolean;
+            /**
+             * Next Cursor
+             * @description Leads to older periods.
+             */
+            next_cursor: string | null;
+            /**
+             * Rows
+             * @description Parents first.
+             */
+            rows: components["schemas"]["GridRowOut"][];
+            /** Timezone */
+            timezone: string;
+        };
+        /**
+         * GridRowOut
+         * @description A job or monitor of the chain.
+         */
+        GridRowOut: {
+            /**
+             * Cells
+             * @description One for each column.
+             */
+            cells: (components["schemas"]["GridCellOut"] | null)[];
+            /** Id */
+            id: string;
+            /**
+             * Kind
+             * @enum {string}
+             */
+            kind: "job" | "monitor";
+            /** Name */
+            name: string;
+            /**
+             * Parents
+             * @description The ids of other rows.
+             */
+            parents: string[];
+            /** Paused */
+            paused: boolean;
         };
         /**
          * GroupBy
@@ -7662,13 +7893,40 @@ export interface components {
             /** P99 */
             p99: number | null;
         };
-        /** PeriodOut */
-        PeriodOut: {
-            /** From */
-            from: string;
-            /** To */
-            to: string;
+        /**
+         * PeriodList
+         * @description A page of a job's periods, newest first. It may be short although more follow.
+         */
+        PeriodList: {
+            /** Items */
+            items: components["schemas"]["tocsin__api__periods__schemas__PeriodOut"][];
+            /** Next Cursor */
+            next_cursor: string | null;
+            /**
+             * Timezone
+             * @description That of the job.
+             */
+            timezone: string;
         };
+        /**
+         * PeriodRunOut
+         * @description An execution that belongs to a period, or that did it through a window or as a standby.
+         */
+        PeriodRunOut: {
+            /** Finished At */
+            finished_at: string | null;
+            /** Id */
+            id: string;
+            reason: components["schemas"]["Reason"] | null;
+            state: components["schemas"]["State"];
+            trigger: components["schemas"]["TriggerKind"];
+        };
+        /**
+         * PeriodState
+         * @description The state of a period. The first that applies counts.
+         * @enum {string}
+         */
+        PeriodState: "in_progress" | "done" | "uncertain" | "open" | "waived" | "unknown" | "dropped";
         /**
          * Phase
          * @description The progress of a deferred attempt.
@@ -8006,7 +8264,7 @@ export interface components {
          * @description Why an execution was skipped, cancelled or lost.
          * @enum {string}
          */
-        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "retired" | "changed" | "replaced" | "requested" | "purged" | "expired" | "lost" | "upstream" | "not_needed";
+        Reason: "misfire" | "overlap" | "queue_full" | "paused" | "deleted" | "retired" | "changed" | "replaced" | "requested" | "purged" | "expired" | "lost" | "upstream" | "not_needed" | "superseded";
         /**
          * RecentOut
          * @description The recent executions of each requested job, in the order of the request.
@@ -8228,9 +8486,9 @@ export interface components {
             current: components["schemas"]["ReliabilityFigures"] | null;
             /** Days */
             days: components["schemas"]["ReliabilityDay"][];
-            period: components["schemas"]["PeriodOut"];
+            period: components["schemas"]["tocsin__api__reliability__schemas__PeriodOut"];
             previous: components["schemas"]["ReliabilityFigures"] | null;
-            previous_period: components["schemas"]["PeriodOut"];
+            previous_period: components["schemas"]["tocsin__api__reliability__schemas__PeriodOut"];
             /**
              * Row Count
              * @description The number of rows without `limit`.
@@ -8279,6 +8537,89 @@ export interface components {
             previous: components["schemas"]["ReliabilityFigures"] | null;
             /** Tags */
             tags: string[];
+        };
+        /**
+         * RemainingPeriodOut
+         * @description A period that a repair leaves to a user's decision.
+         */
+        RemainingPeriodOut: {
+            /** Advice */
+            advice: string;
+            /** Job Id */
+            job_id: string;
+            /** Job Name */
+            job_name: string;
+            period: components["schemas"]["tocsin__api__periods__schemas__PeriodOut"];
+            /** Timezone */
+            timezone: string;
+        };
+        /**
+         * RepairIn
+         * @description The range in which a repair searches for open periods.
+         */
+        RepairIn: {
+            /**
+             * From
+             * @description Included: a date (2026-12-01), a local time (2026-12-01T08:30) or an RFC 3339 instant, in the job's time zone. By default no limit.
+             */
+            from?: string | null;
+            /**
+             * To
+             * @description Included too; by default now.
+             */
+            to?: string | null;
+        };
+        /**
+         * RepairOut
+         * @description What a repair runs, and what it leaves.
+         */
+        RepairOut: {
+            /**
+             * More
+             * @description Whether a limit has left periods to another repair.
+             */
+            more: boolean;
+            /**
+             * Remaining
+             * @description The first 1,000, parents first.
+             */
+            remaining: components["schemas"]["RemainingPeriodOut"][];
+            /** Remaining Total */
+            remaining_total: number;
+            /**
+             * Steps
+             * @description Parents first.
+             */
+            steps: components["schemas"]["RepairStepOut"][];
+            /**
+             * Total
+             * @description The periods of all steps.
+             */
+            total: number;
+        };
+        /**
+         * RepairStepOut
+         * @description The periods of one job that a repair runs, or awaits if they are in progress.
+         */
+        RepairStepOut: {
+            /**
+             * Backfill Id
+             * @description Null in a preview.
+             */
+            backfill_id: string | null;
+            /** Job Id */
+            job_id: string;
+            /** Job Name */
+            job_name: string;
+            /**
+             * Periods
+             * @description The oldest 100; none in a replayed response.
+             */
+            periods: components["schemas"]["tocsin__api__periods__schemas__PeriodOut"][];
+            /** Timezone */
+            timezone: string;
+            /** Total */
+            total: number;
         };
         /** @description One of `days` and `weeks`, and the first date. */
         RepeatIn: {
@@ -10518,6 +10859,62 @@ export interface components {
             until: string;
         };
         /**
+         * PeriodOut
+         * @description One piece of a job's work, and whether it has been done.
+         */
+        tocsin__api__periods__schemas__PeriodOut: {
+            /**
+             * Custom
+             * @description Whether it has its own body or parameters.
+             */
+            custom: boolean;
+            /**
+             * Description
+             * @description The reason as a sentence.
+             */
+            description: string;
+            /**
+             * Executions
+             * @description The newest 20.
+             */
+            executions: components["schemas"]["PeriodRunOut"][];
+            /**
+             * Fire Time
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            fire_time: string;
+            /**
+             * Nominal Time
+             * Format: date-time
+             * @description The time before a calendar moved it.
+             * @example 2026-12-24T18:00:00Z
+             */
+            nominal_time: string;
+            /**
+             * Params
+             * @description Those of a custom period.
+             */
+            params: {
+                [key: string]: string;
+            } | null;
+            /** Reason */
+            reason: components["schemas"]["Cause"] | components["schemas"]["Reason"];
+            state: components["schemas"]["PeriodState"];
+            /**
+             * Trigger Id
+             * @description The execution of the trigger that began it, here or in a parent.
+             */
+            trigger_id: string | null;
+        };
+        /** PeriodOut */
+        tocsin__api__reliability__schemas__PeriodOut: {
+            /** From */
+            from: string;
+            /** To */
+            to: string;
+        };
+        /**
          * TotalsOut
          * @description Node counts and workload, summed over the cluster.
          */
@@ -10734,12 +11131,14 @@ export type CalendarOut = components['schemas']['CalendarOut'];
 export type CallbackIn = components['schemas']['CallbackIn'];
 export type CapacitiesOut = components['schemas']['CapacitiesOut'];
 export type CapacityOut = components['schemas']['CapacityOut'];
+export type Cause = components['schemas']['Cause'];
 export type ChannelIn = components['schemas']['ChannelIn'];
 export type ChannelKindList = components['schemas']['ChannelKindList'];
 export type ChannelKindOut = components['schemas']['ChannelKindOut'];
 export type ChannelList = components['schemas']['ChannelList'];
 export type ChannelOut = components['schemas']['ChannelOut'];
 export type CheckOut = components['schemas']['CheckOut'];
+export type ChildBackfillOut = components['schemas']['ChildBackfillOut'];
 export type ChildOut = components['schemas']['ChildOut'];
 export type Closing = components['schemas']['Closing'];
 export type ClusterOut = components['schemas']['ClusterOut'];
@@ -10787,6 +11186,10 @@ export type FindingOut = components['schemas']['FindingOut'];
 export type FireAheadOut = components['schemas']['FireAheadOut'];
 export type FireOut = components['schemas']['FireOut'];
 export type GlanceOut = components['schemas']['GlanceOut'];
+export type GridCellOut = components['schemas']['GridCellOut'];
+export type GridColumnOut = components['schemas']['GridColumnOut'];
+export type GridOut = components['schemas']['GridOut'];
+export type GridRowOut = components['schemas']['GridRowOut'];
 export type GroupBy = components['schemas']['GroupBy'];
 export type Health = components['schemas']['Health'];
 export type HealthCountOut = components['schemas']['HealthCountOut'];
@@ -10874,7 +11277,9 @@ export type PastStepOut = components['schemas']['PastStepOut'];
 export type PauseIn = components['schemas']['PauseIn'];
 export type PauseOut = components['schemas']['PauseOut'];
 export type PercentilesOut = components['schemas']['PercentilesOut'];
-export type PeriodOut = components['schemas']['PeriodOut'];
+export type PeriodList = components['schemas']['PeriodList'];
+export type PeriodRunOut = components['schemas']['PeriodRunOut'];
+export type PeriodState = components['schemas']['PeriodState'];
 export type Phase = components['schemas']['Phase'];
 export type PlanIn = components['schemas']['PlanIn'];
 export type PlanOut = components['schemas']['PlanOut'];
@@ -10904,6 +11309,10 @@ export type ReliabilityDay = components['schemas']['ReliabilityDay'];
 export type ReliabilityFigures = components['schemas']['ReliabilityFigures'];
 export type ReliabilityOut = components['schemas']['ReliabilityOut'];
 export type ReliabilityRow = components['schemas']['ReliabilityRow'];
+export type RemainingPeriodOut = components['schemas']['RemainingPeriodOut'];
+export type RepairIn = components['schemas']['RepairIn'];
+export type RepairOut = components['schemas']['RepairOut'];
+export type RepairStepOut = components['schemas']['RepairStepOut'];
 export type RepeatIn = components['schemas']['RepeatIn'];
 export type RepeatOut = components['schemas']['RepeatOut'];
 export type ReplicationOut = components['schemas']['ReplicationOut'];
@@ -10976,6 +11385,8 @@ export type TargetSigning = components['schemas']['TargetSigning'];
 export type TestOut = components['schemas']['TestOut'];
 export type ThisNodeOut = components['schemas']['ThisNodeOut'];
 export type TimelineOut = components['schemas']['TimelineOut'];
+export type TocsinApiPeriodsSchemasPeriodOut = components['schemas']['tocsin__api__periods__schemas__PeriodOut'];
+export type TocsinApiReliabilitySchemasPeriodOut = components['schemas']['tocsin__api__reliability__schemas__PeriodOut'];
 export type TotalsOut = components['schemas']['TotalsOut'];
 export type TransitionOut = components['schemas']['TransitionOut'];
 export type TransitionPage = components['schemas']['TransitionPage'];
@@ -20090,6 +20501,182 @@ export interface operations {
             };
         };
     };
+    listPeriods: {
+        parameters: {
+            query?: {
+                /** @description The opaque `next_cursor` of the previous page. */
+                cursor?: string | null;
+                /** @description Included: a date (2026-12-01), a local time (2026-12-01T08:30) or an RFC 3339 instant, in the job's time zone. */
+                from?: string | null;
+                /** @description Page size. */
+                limit?: number;
+                /** @description One of these. */
+                state?: components["schemas"]["PeriodState"][];
+                /** @description Included too; by default now. */
+                to?: string | null;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of periods */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PeriodList"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getPeriodGrid: {
+        parameters: {
+            query?: {
+                /** @description The opaque `next_cursor` of the previous page. */
+                cursor?: string | null;
+                /** @description The number of columns. */
+                limit?: number;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The grid */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["GridOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     previewJob: {
         parameters: {
             query?: {
@@ -20138,6 +20725,261 @@ export interface operations {
             };
             /** @description Not found */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    startRepair: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description For 24 hours, a request with the same key and body returns the same result and has no further effect. */
+                "Idempotency-Key"?: string;
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /** @example {} */
+                "application/json": components["schemas"]["RepairIn"];
+            };
+        };
+        responses: {
+            /** @description The repair */
+            202: {
+                headers: {
+                    /** @description `true` if this is a replay of an earlier request with the same Idempotency-Key */
+                    "Idempotency-Replayed"?: string;
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RepairOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    previewRepair: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /** @example {} */
+                "application/json": components["schemas"]["RepairIn"];
+            };
+        };
+        responses: {
+            /** @description The periods */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RepairOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -52,6 +52,7 @@ export function describeReason(reason: string | null): string {
     lost: "the node was lost during the call",
     upstream: "its parents did not succeed in time",
     not_needed: "the monitor did not miss this run",
+    superseded: "a user started another run for this period",
   };
   return known[reason as Reason] ?? reason;
 }
@@ -72,6 +73,7 @@ export function reasonLabel(reason: string): string {
     expired: "expired",
     upstream: "no result from parents",
     not_needed: "not needed",
+    superseded: "superseded",
     lost: "node lost",
   };
   return known[reason as Reason] ?? reason;

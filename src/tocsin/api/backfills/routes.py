@@ -1,4 +1,4 @@
-"""Routes for the backfills of a job."""
+"""Routes for the backfills and repairs of a job."""
 
 from fastapi import FastAPI, Request, Response
 
@@ -8,32 +8,35 @@ from tocsin.api.backfills.schemas import (
     BackfillList,
     BackfillOut,
     BackfillPreviewOut,
+    RepairOut,
     backfill_json,
     preview_json,
+    repair_json,
 )
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import read_json
+from tocsin.api.http.body import read_json, read_optional_json
 from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.model import MAX_PERIODS
-from tocsin.services.backfills.schemas import BackfillIn
+from tocsin.services.backfills.schemas import BackfillIn, RepairIn
 
 _PATH = "/api/v1/jobs/{ref}/backfills"
+_REPAIRS = "/api/v1/jobs/{ref}/repairs"
 _EXAMPLE = {"from": "2025-12-01", "to": "2025-12-07"}
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
-    """Add the routes that preview, start, list and cancel backfills."""
+    """Add the routes that preview, start, list and cancel backfills and repairs."""
     scoped = scoped_to_caller(context.services.backfills)
 
     @app.post(
         _PATH,
         status_code=202,
         summary="Run a job's past periods",
-        description="Runs the periods without a success or an unfinished run, one at a time and "
+        description="Runs the open, dropped and uncertain periods, one at a time and "
         f"oldest first. The range may have up to {MAX_PERIODS:,} scheduled times.",
         responses=response_docs(202, BackfillOut, "The backfill", 404, 409, 507, headers=REPLAYED),
         openapi_extra=request_docs(BackfillIn, _EXAMPLE, headers=[IDEMPOTENCY_KEY]),
@@ -42,7 +45,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def start_backfill(ref: JobRef, request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
         started = await scoped(request).start(ref, data, key=request.headers.get("idempotency-key"))
-        return json_response(backfill_json(started.backfill), 202, replay_headers(started.replayed))
+        return json_response(backfill_json(started.view), 202, replay_headers(started.replayed))
 
     @app.post(
         f"{_PATH}:preview",
@@ -77,3 +80,31 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def cancel_backfill(ref: JobRef, request: Request) -> Response:
         service = scoped(request).with_note(await read_note(request))
         return json_response(backfill_json(await service.cancel(ref)))
+
+    @app.post(
+        _REPAIRS,
+        status_code=202,
+        summary="Repair a job and its descendants",
+        description="Runs their open periods, and those of their ancestors that these need, as one "
+        "backfill for each job. Lists the periods that need a user's decision.",
+        responses=response_docs(202, RepairOut, "The repair", 404, 409, 507, headers=REPLAYED),
+        openapi_extra=request_docs(RepairIn, {}, required=False, headers=[IDEMPOTENCY_KEY]),
+    )
+    @requires(Action.RETRY)
+    async def start_repair(ref: JobRef, request: Request) -> Response:
+        data = await read_optional_json(request, context.body_limits.body)
+        started = await scoped(request).repair(
+            ref, data, key=request.headers.get("idempotency-key")
+        )
+        return json_response(repair_json(started), 202, replay_headers(started.replayed))
+
+    @app.post(
+        f"{_REPAIRS}:preview",
+        summary="List what a repair would run and leave",
+        responses=response_docs(200, RepairOut, "The periods", 404, 409),
+        openapi_extra=request_docs(RepairIn, {}, required=False),
+    )
+    @requires(Action.READ)
+    async def preview_repair(ref: JobRef, request: Request) -> Response:
+        data = await read_optional_json(request, context.body_limits.body)
+        return json_response(repair_json(await scoped(request).preview_repair(ref, data)))

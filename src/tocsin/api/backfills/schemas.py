@@ -1,4 +1,4 @@
-"""The responses about backfills, and their rendering."""
+"""The responses about backfills and repairs, and their rendering."""
 
 from typing import Annotated
 
@@ -6,12 +6,16 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant
-from tocsin.domain.backfills.model import Backfill, BackfillState, count_periods
+from tocsin.api.periods.schemas import PeriodOut, period_json
+from tocsin.domain.backfills.model import Backfill, BackfillState
+from tocsin.domain.backfills.selection import Selection
 from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.periods.series import count_times
 from tocsin.domain.schedule.zones import format_local_time
-from tocsin.services.backfills.downstream import JobPeriods
+from tocsin.services.backfills.service import BackfillView, RequestedRepair
 
 MAX_PREVIEWED = 100
+MAX_REMAINING = 1_000
 
 
 class BackfillPreviewOut(TypedDict):
@@ -19,8 +23,8 @@ class BackfillPreviewOut(TypedDict):
 
     scheduled: Annotated[int, Field(description="The number of scheduled times in the range.")]
     total: Annotated[int, Field(description="Of these, the periods that would run.")]
-    succeeded: Annotated[int, Field(description="Left out, because they have succeeded.")]
-    unfinished: Annotated[int, Field(description="Left out, because a run is unfinished.")]
+    succeeded: Annotated[int, Field(description="Left out, because they are done or waived.")]
+    unfinished: Annotated[int, Field(description="Left out, because they are in progress.")]
     timezone: str
     periods: Annotated[
         list[str],
@@ -37,6 +41,19 @@ class BackfillFailureOut(TypedDict):
     error: str
 
 
+class ChildBackfillOut(TypedDict):
+    """The progress of a backfill that follows another."""
+
+    job_id: str
+    job_name: str
+    state: BackfillState
+    total: int
+    succeeded: int
+    failed: int
+    blocked: int
+    remaining: int
+
+
 class BackfillOut(TypedDict):
     """A backfill and its progress."""
 
@@ -49,14 +66,16 @@ class BackfillOut(TypedDict):
     last: Instant
     timezone: Annotated[str, Field(description="That of the job at the start.")]
     all: bool
+    repair: Annotated[bool, Field(description="Whether it is part of a repair.")]
     params: dict[str, str]
     downstream: Annotated[list[str], Field(description="The jobs whose backfills follow this one.")]
+    children: Annotated[list[ChildBackfillOut], Field(description="Their progress.")]
     total: Annotated[int, Field(description="The sum of the next four numbers.")]
     succeeded: int
     failed: int
     blocked: Annotated[int, Field(description="Not run, for lack of a parent's success.")]
     remaining: int
-    left_out: Annotated[int, Field(description="Further periods, which other runs cover.")]
+    left_out: Annotated[int, Field(description="Further periods, which need no run.")]
     next_period: Annotated[Instant | None, Field(description="The oldest one that remains.")]
     execution_id: Annotated[str | None, Field(description="Its unfinished run.")]
     waiting_for: Annotated[str | None, Field(description="Why the next run has not started.")]
@@ -76,24 +95,95 @@ class BackfillList(TypedDict):
     next_cursor: None
 
 
-def preview_json(own: JobPeriods, *downstream: JobPeriods) -> BackfillPreviewOut:
+class RepairStepOut(TypedDict):
+    """The periods of one job that a repair runs, or awaits if they are in progress."""
+
+    job_id: str
+    job_name: str
+    timezone: str
+    total: int
+    periods: Annotated[
+        list[PeriodOut],
+        Field(description=f"The oldest {MAX_PREVIEWED}; none in a replayed response."),
+    ]
+    backfill_id: Annotated[str | None, Field(description="Null in a preview.")]
+
+
+class RemainingPeriodOut(TypedDict):
+    """A period that a repair leaves to a user's decision."""
+
+    job_id: str
+    job_name: str
+    timezone: str
+    period: PeriodOut
+    advice: str
+
+
+class RepairOut(TypedDict):
+    """What a repair runs, and what it leaves."""
+
+    total: Annotated[int, Field(description="The periods of all steps.")]
+    steps: Annotated[list[RepairStepOut], Field(description="Parents first.")]
+    remaining_total: int
+    remaining: Annotated[
+        list[RemainingPeriodOut], Field(description=f"The first {MAX_REMAINING:,}, parents first.")
+    ]
+    more: Annotated[bool, Field(description="Whether a limit has left periods to another repair.")]
+
+
+def preview_json(own: Selection, *downstream: Selection) -> BackfillPreviewOut:
     """Render the periods that a backfill would run."""
-    selection, timezone = own.selection, own.job.spec.schedule.timezone
-    scheduled, total = len(selection.scheduled), len(selection.wanted)
+    timezone = own.job.spec.schedule.timezone
+    scheduled, total = len(own.scheduled), len(own.wanted)
     return {
         "scheduled": scheduled,
         "total": total,
-        "succeeded": scheduled - total - selection.unfinished,
-        "unfinished": selection.unfinished,
+        "succeeded": scheduled - total - own.unfinished,
+        "unfinished": own.unfinished,
         "timezone": timezone,
-        "periods": [format_local_time(one, timezone) for one in selection.wanted[:MAX_PREVIEWED]],
-        "downstream": {one.job.name: len(one.selection.wanted) for one in downstream},
+        "periods": [
+            format_local_time(period.key.time, timezone) for period in own.wanted[:MAX_PREVIEWED]
+        ],
+        "downstream": {child.job.name: len(child.wanted) for child in downstream},
     }
 
 
-def backfill_json(backfill: Backfill) -> BackfillOut:
+def repair_json(repair: RequestedRepair) -> RepairOut:
+    """Render a repair, or its preview."""
+    plan = repair.plan
+    steps = [_step_json(step, repair.backfills.get(step.job.id)) for step in plan.steps]
+    return {
+        "total": sum(step["total"] for step in steps),
+        "steps": steps,
+        "remaining_total": len(plan.leftovers),
+        "remaining": [
+            {
+                "job_id": job.id,
+                "job_name": job.name,
+                "timezone": job.spec.schedule.timezone,
+                "period": period_json(job, period),
+                "advice": advice,
+            }
+            for job, period, advice in plan.leftovers[:MAX_REMAINING]
+        ],
+        "more": plan.more,
+    }
+
+
+def _step_json(step: Selection, backfill: Backfill | None) -> RepairStepOut:
+    return {
+        "job_id": step.job.id,
+        "job_name": step.job.name,
+        "timezone": step.job.spec.schedule.timezone,
+        "total": len(step.wanted) if backfill is None else backfill.total + backfill.left_out,
+        "periods": [period_json(step.job, period) for period in step.wanted[:MAX_PREVIEWED]],
+        "backfill_id": None if backfill is None else backfill.id,
+    }
+
+
+def backfill_json(view: BackfillView) -> BackfillOut:
     """Render a backfill."""
-    blocked = count_periods(backfill.blocked)
+    backfill = view.backfill
     return {
         "id": backfill.id,
         "job_id": backfill.job_id,
@@ -102,12 +192,26 @@ def backfill_json(backfill: Backfill) -> BackfillOut:
         "last": format_instant(backfill.last),
         "timezone": backfill.timezone,
         "all": backfill.all,
+        "repair": backfill.repair,
         "params": backfill.params or {},
         "downstream": list(backfill.downstream),
-        "total": backfill.succeeded + backfill.failed + blocked + backfill.remaining,
+        "children": [
+            {
+                "job_id": job.id,
+                "job_name": job.name,
+                "state": child.state,
+                "total": child.total,
+                "succeeded": child.succeeded,
+                "failed": child.failed,
+                "blocked": count_times(child.blocked),
+                "remaining": child.remaining,
+            }
+            for job, child in view.children
+        ],
+        "total": backfill.total,
         "succeeded": backfill.succeeded,
         "failed": backfill.failed,
-        "blocked": blocked,
+        "blocked": count_times(backfill.blocked),
         "remaining": backfill.remaining,
         "left_out": backfill.left_out,
         "next_period": format_optional(backfill.next_period),

@@ -6,7 +6,8 @@ import binascii
 import orjson
 
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.periods.identity import PeriodKey
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.store.port import Cursor, JobSort
 
@@ -57,6 +58,21 @@ def read_id_cursor(text: str | None, kind: str) -> str | None:
     if len(cursor) != 1 or not isinstance(cursor[0], str) or not looks_like_uuid(cursor[0]):
         raise _bad_cursor_error()
     return cursor[0]
+
+
+def period_cursor(key: PeriodKey | None) -> str | None:
+    """Encode the cursor for the periods before a key."""
+    return encode_cursor(key, "periods")
+
+
+def read_period_cursor(text: str | None) -> PeriodKey | None:
+    """Decode a cursor into a period's key; raise ``InvalidInput`` if it is malformed."""
+    match decode_cursor(text, "periods"):
+        case None:
+            return None
+        case (int(time), str(trigger_id), str(variant)) if 0 <= time <= MAX_INSTANT:
+            return PeriodKey(time, trigger_id, variant)
+    raise _bad_cursor_error()
 
 
 def encode_cursor(cursor: Cursor | None, order: str) -> str | None:

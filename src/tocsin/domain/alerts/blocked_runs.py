@@ -1,10 +1,12 @@
 """Alert signals about runs that their parents hold up. They share the incident of the cause."""
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.signal import Signal, SignalKind
-from tocsin.domain.dependencies.waits import describe_unmet
+from tocsin.domain.dependencies.model import ParentWait
+from tocsin.domain.dependencies.waits import describe_unmet, name_parents
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 
@@ -17,7 +19,7 @@ def upstream_key(parent_id: str) -> str:
     return f"upstream:{parent_id}"
 
 
-def blocked_signal(run: Execution, at: Millis) -> Signal:
+def given_up_signal(run: Execution, at: Millis) -> Signal:
     """Build the signal for a run that has missed its period because of its parents."""
     wait = run.parent_wait
     causes = (wait.causes or [one.id for one in wait.unmet]) if wait else ()
@@ -29,7 +31,15 @@ def blocked_signal(run: Execution, at: Millis) -> Signal:
 def held_up_signal(run: Execution, parent_id: str, at: Millis) -> Signal:
     """Build the signal with which a waiting run joins its parent's incident. It opens none."""
     error = f"waiting for {describe_unmet(run.parent_wait)[:MAX_NAMES]}"
-    return _signal(run, Trouble.LATE, at, error, [parent_id])
+    return replace(_signal(run, Trouble.LATE, at, error, [parent_id]), joins_only=True)
+
+
+def blocked_signal(run: Execution) -> Signal:
+    """Build the signal for a run whose parent's period is neither done nor in progress."""
+    wait = run.parent_wait or ParentWait(since=run.due)
+    error = f"waiting for {name_parents(wait.blockers)[:MAX_NAMES]}"
+    causes = [need.id for need in wait.blockers]
+    return _signal(run, Trouble.LATE, wait.blocked_at or wait.since, error, causes)
 
 
 def _signal(

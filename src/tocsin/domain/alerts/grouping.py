@@ -153,14 +153,16 @@ class _IncidentGrouper:
         alert = policy.evaluate(subject, info.channels, self._now)
         if info.one_off:
             alert = replace(alert, rule=rule.for_one_off())
-        # A run that is only held up has missed nothing yet.
-        is_held_up = bool(signal.blocked_by) and signal.trouble is Trouble.LATE
         if current is None:
-            if alert.meets_rule and not self._join_cause(signal, info, alert) and not is_held_up:
+            if (
+                alert.meets_rule
+                and not self._join_cause(signal, info, alert)
+                and not signal.joins_only
+            ):
                 self._assign_to_incident(info, alert, info.grouping_key(signal))
         elif signal.paused_by is not None:
             self._announce_pause(current, alert)
-        elif not is_held_up:
+        elif not signal.joins_only:
             succeeded = signal.after_success or signal.lasted is not None
             self._record_repeat_failure(current, info, alert, succeeded=succeeded)
 

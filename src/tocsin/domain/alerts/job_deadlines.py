@@ -26,7 +26,16 @@ OVERLAP_SKIPS = frozenset({Reason.OVERLAP, Reason.QUEUE_FULL})
 
 _CHOSEN_SKIPS = frozenset({Reason.REQUESTED, Reason.NOT_NEEDED})
 
-_EXEMPT = frozenset({Reason.PAUSED, Reason.DELETED, Reason.RETIRED, Reason.PURGED, Reason.MISFIRE})
+_EXEMPT = frozenset(
+    {
+        Reason.PAUSED,
+        Reason.DELETED,
+        Reason.RETIRED,
+        Reason.PURGED,
+        Reason.SUPERSEDED,
+        Reason.MISFIRE,
+    }
+)
 """Reasons that start no deadline. A misfire has its own alert, unless a later run fires."""
 
 

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import replace
 
-from tocsin.domain.alerts.blocked_runs import blocked_signal
+from tocsin.domain.alerts.blocked_runs import given_up_signal
 from tocsin.domain.alerts.incident import SubjectKind, Trouble
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
@@ -66,7 +66,7 @@ def describe_signal(signal: Signal, attempt: Attempt, described: AttemptDescript
 def miss_signal(execution: Execution) -> Signal:
     """Build the alert signal that reports a job as down because it missed a run."""
     if execution.reason is Reason.UPSTREAM:
-        return blocked_signal(execution, _end_time(execution))
+        return given_up_signal(execution, _end_time(execution))
     return Signal(
         kind=SubjectKind.JOB,
         id=execution.job_id,

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from tocsin.domain.alerts.blocked_runs import blocked_signal
+from tocsin.domain.alerts.blocked_runs import blocked_signal, given_up_signal
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.job_deadlines import (
     OVERLAP_SKIPS,
@@ -241,10 +241,12 @@ def _unclaimed_problems(activity: JobActivity) -> Iterator[Signal]:
 
 
 def _parent_wait_problems(activity: JobActivity) -> Iterator[Signal]:
-    """Yield a problem for each wait that no node has ended in time."""
+    """Yield a problem for each run that is blocked, or whose wait no node has ended in time."""
     for run in activity.awaiting_parents:
         until = run.due if run.parent_wait is None else run.parent_wait.until
-        yield blocked_signal(run, until + START_WITHIN)
+        yield given_up_signal(run, until + START_WITHIN)
+        if run.parent_wait is not None and run.parent_wait.blocked_at is not None:
+            yield blocked_signal(run)
 
 
 def _skipped_share_problems(activity: JobActivity) -> Iterator[Signal]:

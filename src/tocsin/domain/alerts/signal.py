@@ -53,5 +53,7 @@ class Signal:
     """The name of the alert rule that has just paused the job."""
     blocked_by: tuple[str, ...] = ()
     """The jobs and monitors that hold up the run, nearest first. It joins their incident."""
+    joins_only: bool = False
+    """Whether it opens no incident of its own, because those parents may yet succeed."""
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""

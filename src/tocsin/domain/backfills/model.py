@@ -1,13 +1,14 @@
 """A backfill, and how the results of runs change it."""
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Collection
 from enum import StrEnum
-from typing import TypeAlias
 
 from msgspec.structs import replace
 
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.series import Series, append_time, count_times
 from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.value import Value
 
@@ -17,9 +18,6 @@ MAX_PERIODS = 20_000
 MAX_FAILURES_IN_A_ROW = 10
 MAX_FAILURES = 100
 """A backfill stops at either number of failed runs."""
-
-Series: TypeAlias = tuple[Millis, Millis, int]
-"""Evenly spaced fire times: the first, the step and the count."""
 
 
 class BackfillState(StrEnum):
@@ -48,16 +46,23 @@ class Wait(StrEnum):
             Wait.OTHER_RUN: "another run of the job to end",
             Wait.SCHEDULED_RUN: "a long enough gap between scheduled runs",
             Wait.POOL: "a slot in the pool that no scheduled run needs",
-            Wait.PARENT: "the backfill of a parent",
+            Wait.PARENT: "a parent",
         }[self]
 
 
-class Failure(Value, frozen=True, kw_only=True):
+class Failure(Value, frozen=True, kw_only=True, omit_defaults=True):
     """A period whose backfill run did not succeed."""
 
     fire_time: Millis
     execution_id: str
     error: str
+    trigger_id: str = ""
+    variant: str = ""
+
+    @property
+    def key(self) -> PeriodKey:
+        """The period's key."""
+        return PeriodKey(self.fire_time, self.trigger_id, self.variant)
 
 
 class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -73,12 +78,18 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The first and last scheduled time in the range."""
     timezone: str
     all: bool = False
-    """Whether periods that had succeeded run too."""
+    """Whether periods that were done or waived run too."""
+    repair: bool = False
+    """Whether it is part of a repair, which leaves uncertain periods to a user."""
     params: dict[str, str] | None = None
+    variant: str = ""
+    """That of its periods, if the parameters differ from the job's defaults."""
     upstream: tuple[str, ...] = ()
     """The ids of the parents' backfills that this one follows."""
     downstream: tuple[str, ...] = ()
     """The names of the jobs whose backfills follow this one, directly or not."""
+    downstream_ids: tuple[str, ...] = ()
+    """The ids of those backfills."""
     for_children: bool = False
     """Whether children accept its runs: it was requested with them, or with default parameters."""
     created_at: Millis
@@ -86,12 +97,14 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     state: BackfillState = BackfillState.RUNNING
     periods: tuple[Series, ...] = ()
     """The periods that remain, including the running one. Edits of the job do not change them."""
+    others: tuple[PeriodKey, ...] = ()
+    """Likewise, in order, a repair's triggered and custom periods."""
     succeeded: int = 0
     failed: int = 0
     left_out: int = 0
-    """The periods of the range that another run covers."""
+    """The periods of the range that need no run."""
     blocked: tuple[Series, ...] = ()
-    """The periods that did not run, because that of a parent's backfill had no success."""
+    """The periods that did not run, because a parent had not done them."""
     failed_in_a_row: int = 0
     failures: tuple[Failure, ...] = ()
     """The failed periods that have not succeeded since, oldest first."""
@@ -123,95 +136,96 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def remaining(self) -> int:
         """The number of periods without a result."""
-        return count_periods(self.periods)
+        return count_times(self.periods) + len(self.others)
+
+    @property
+    def total(self) -> int:
+        """The number of periods that it has run, given up, or has yet to decide about."""
+        return self.succeeded + self.failed + count_times(self.blocked) + self.remaining
+
+    @property
+    def next_key(self) -> PeriodKey | None:
+        """The oldest period without a result."""
+        regular = [PeriodKey(first, variant=self.variant) for first, _, _ in self.periods[:1]]
+        return min([*regular, *self.others[:1]], default=None)
 
     @property
     def next_period(self) -> Millis | None:
-        """The oldest period without a result."""
-        return self.periods[0][0] if self.periods else None
+        """The time of that period."""
+        return None if (key := self.next_key) is None else key.time
 
-
-def pack_periods(fire_times: Iterable[Millis]) -> tuple[Series, ...]:
-    """Compress ascending fire times, because each run rewrites them."""
-    packed: list[Series] = []
-    for fire_time in fire_times:
-        first, step, count = packed[-1] if packed else (0, 0, 0)
-        if count == 1:
-            packed[-1] = (first, fire_time - first, 2)
-        elif count and fire_time == first + step * count:
-            packed[-1] = (first, step, count + 1)
-        else:
-            packed.append((fire_time, 1, 1))
-    return tuple(packed)
-
-
-def count_periods(periods: Iterable[Series]) -> int:
-    """Count compressed fire times."""
-    return sum(count for _, _, count in periods)
-
-
-def unpack_periods(periods: Iterable[Series]) -> Iterator[Millis]:
-    """Yield the fire times that ``pack_periods`` has compressed."""
-    for first, step, count in periods:
-        yield from range(first, first + step * count, step)
-
-
-def has_same_params(one: Mapping[str, str] | None, other: Mapping[str, str] | None) -> bool:
-    """Whether two runs agree on the parameters that both have."""
-    return all((other or {}).get(name, value) == value for name, value in (one or {}).items())
+    @property
+    def awaits_parents(self) -> bool:
+        """Whether its periods start only when the job's parents have done them."""
+        return self.repair or bool(self.upstream)
 
 
 def apply_result(backfill: Backfill, run: Execution) -> Backfill:
-    """Account for a finished execution of the job, whoever started it."""
-    now = run.finished_at or run.due
-    if run.id != backfill.execution_id:
-        if backfill.running and backfill.for_children and not run.counts_for_children:
-            return backfill  # The children still need a run of this period.
-        params = None if run.context is None else run.context.params
-        succeeded = run.state is State.SUCCEEDED and run.input is None
-        covers = succeeded and has_same_params(params, backfill.params)
-        return cover_periods(backfill, {run.logical_time}, now) if covers else backfill
+    """Account for the end of a backfill's run."""
+    now, key = run.finished_at or run.due, backfill.next_key
     backfill = replace(backfill, execution_id=None, progress_at=now, check_at=now)
     may_have_worked = bool(run.attempts) and run.attempts[-1].error_kind is ErrorKind.LOST
-    if run.reason in {Reason.PAUSED, Reason.DELETED} and not may_have_worked:
-        return backfill  # After a pause, the period gets a new run.
-    first, step, count = backfill.periods[0]
-    if run.reason is Reason.REPLACED and backfill.last_chance != first:
-        return replace(backfill, last_chance=first)
-    rest = ((first + step, step, count - 1),) if count > 1 else ()
-    backfill = replace(backfill, periods=(*rest, *backfill.periods[1:]))
+    was_stopped = run.reason in {Reason.PAUSED, Reason.DELETED, Reason.SUPERSEDED}
+    if key is None or (was_stopped and not may_have_worked):
+        return backfill  # The period is checked again.
+    if run.reason is Reason.REPLACED and backfill.last_chance != key.time:
+        return replace(backfill, last_chance=key.time)
     if run.state is State.SUCCEEDED:
         backfill = replace(backfill, succeeded=backfill.succeeded + 1, failed_in_a_row=0)
     else:
-        failure = Failure(fire_time=first, execution_id=run.id, error=_describe_failure(run))
         backfill = replace(
-            backfill,
+            add_failure(backfill, run.id, _describe_failure(run)),
             failed=backfill.failed + 1,
             failed_in_a_row=backfill.failed_in_a_row + 1,
-            failures=(*backfill.failures, failure),
         )
-    return end_if_done(backfill, now)
+    return _take_next(backfill, now)
 
 
-def cover_periods(backfill: Backfill, covered: set[Millis], now: Millis) -> Backfill:
-    """Drop periods that other runs have done: they need no run, and are no failures any more."""
-    failures = tuple(one for one in backfill.failures if one.fire_time not in covered)
-    backfill = replace(backfill, failures=failures)
-    if not backfill.running:
+def add_failure(backfill: Backfill, execution_id: str, error: str) -> Backfill:
+    """Report the next period as failed, until it has been done."""
+    if (key := backfill.next_key) is None or len(backfill.failures) >= MAX_FAILURES:
         return backfill
-    if backfill.execution_id is not None:
-        covered = covered - {backfill.next_period}
-    if not covered.isdisjoint(unpack_periods(backfill.periods)):
-        kept = [one for one in unpack_periods(backfill.periods) if one not in covered]
-        left_out = backfill.left_out + backfill.remaining - len(kept)
-        backfill = replace(backfill, periods=pack_periods(kept), left_out=left_out)
-    return end_if_done(backfill, now)
+    failure = Failure(
+        fire_time=key.time,
+        trigger_id=key.trigger_id,
+        variant=key.variant,
+        execution_id=execution_id,
+        error=error[:200],
+    )
+    return replace(backfill, failures=(*backfill.failures, failure))
+
+
+def clear_failures(backfill: Backfill, done: Collection[PeriodKey]) -> Backfill:
+    """Forget the failures of periods that have been done since."""
+    failures = tuple(failure for failure in backfill.failures if failure.key not in done)
+    return replace(backfill, failures=failures)
+
+
+def leave_out_next(backfill: Backfill, now: Millis) -> Backfill:
+    """Pass over the next period, which needs no run."""
+    return _take_next(replace(backfill, left_out=backfill.left_out + 1), now)
+
+
+def block_next(backfill: Backfill, now: Millis) -> Backfill:
+    """Give up the next period, which a parent has not done."""
+    blocked = append_time(backfill.blocked, backfill.next_period or 0)
+    return _take_next(replace(backfill, blocked=blocked), now)
+
+
+def _take_next(backfill: Backfill, now: Millis) -> Backfill:
+    if backfill.others and backfill.next_key == backfill.others[0]:
+        backfill = replace(backfill, others=backfill.others[1:])
+    else:
+        first, step, count = backfill.periods[0]
+        rest = ((first + step, step, count - 1),) if count > 1 else ()
+        backfill = replace(backfill, periods=(*rest, *backfill.periods[1:]))
+    return end_if_done(replace(backfill, progress_at=now, check_at=now, waiting_for=None), now)
 
 
 def end_if_done(backfill: Backfill, now: Millis) -> Backfill:
     """End a backfill that has no periods left, or too many failures."""
     hopeless = backfill.failed_in_a_row >= MAX_FAILURES_IN_A_ROW or backfill.failed >= MAX_FAILURES
-    if backfill.periods and not hopeless:
+    if backfill.remaining and not hopeless:
         return backfill
     incomplete = backfill.failed or backfill.blocked
     return _end(backfill, BackfillState.FAILED if incomplete else BackfillState.SUCCEEDED, now)
@@ -233,5 +247,5 @@ def _end(backfill: Backfill, state: BackfillState, now: Millis) -> Backfill:
 def _describe_failure(run: Execution) -> str:
     error = one_line_cause(run.attempts[-1].error) if run.attempts else None
     if run.state is State.FAILED and error:
-        return error[:200]
+        return error
     return run.state.value if run.reason is None else f"{run.state.value} ({run.reason.value})"

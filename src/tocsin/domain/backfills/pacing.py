@@ -7,14 +7,12 @@ from typing import NamedTuple
 from msgspec.structs import replace
 
 from tocsin.domain.alerts.job_deadlines import Allowance
-from tocsin.domain.backfills.downstream import Upstream, block_next_period, is_ahead, is_blocked
-from tocsin.domain.backfills.model import Backfill, BackfillState, Wait, cancel, cover_periods
-from tocsin.domain.dependencies.model import Need
-from tocsin.domain.dependencies.waits import await_parents
-from tocsin.domain.executions.model import Execution, State, TriggerKind, execution_id
-from tocsin.domain.executions.run_context import update_context, with_nominal_time
+from tocsin.domain.backfills.model import Backfill, BackfillState, Wait, cancel
+from tocsin.domain.backfills.next_run import Turn, take_turn
+from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus, Overlap
+from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.pools.model import PoolLoad
 
 RECHECK: Millis = SECOND
@@ -26,6 +24,9 @@ STALL_AFTER: Millis = 15 * MINUTE
 
 RECENT_RUNS = 5
 """The number of successes from which a run's duration is estimated."""
+
+MAX_PASSED = 100
+"""How many periods that need no run one check passes."""
 
 _START_MARGIN: Millis = 250
 _FIRST_GUESS: Millis = MINUTE
@@ -52,11 +53,7 @@ class Surroundings:
     estimate: Millis
     """The result of ``estimate_duration``."""
     pool: PoolDemand | None
-    scheduled: Execution | None
-    """The scheduled run of a downstream backfill's next period."""
-    result_time: Callable[[Need], Millis | None]
-    """Returns when a parent's newest result for a need was stored."""
-    parents: Sequence[Upstream]
+    parents: Sequence[Backfill]
     """Those of ``Backfill.upstream`` that still exist."""
 
 
@@ -105,45 +102,53 @@ def is_check_due(check_at: Millis | None, now: Millis) -> bool:
 
 
 def advance(
-    backfill: Backfill, around: Surroundings | None, now: Millis
-) -> tuple[Backfill, Execution | None]:
-    """Return a running backfill after one check, and the run to start, if any.
+    reader: PeriodReader, backfill: Backfill, around: Surroundings | None
+) -> tuple[Backfill, list[Execution]]:
+    """Return a running backfill after one check, and its new executions.
 
-    ``around`` is ``None`` if the job no longer exists.
+    Those are records of blocked periods, and last the run to start, if any. ``around`` is ``None``
+    if the job no longer exists.
     """
+    now = reader.now
     if around is None or around.job.status in {JobStatus.DELETED, JobStatus.CANCELLED}:
-        return cancel(backfill, now), None
-    followed = [one for one, _ in around.parents if one.state is not BackfillState.CANCELLED]
+        return cancel(backfill, now), []
+    followed = [parent for parent in around.parents if parent.state is not BackfillState.CANCELLED]
     if len(followed) < len(backfill.upstream) and backfill.execution_id is None:
-        return cancel(backfill, now), None
-    job, period = around.job, backfill.next_period
-    before = backfill
+        return cancel(backfill, now), []
+    job = around.job
     backfill = replace(
         backfill,
         progress_at=min(backfill.progress_at, now),  # The clock may have been set back.
         patience=STALL_AFTER + 2 * _longest_duration(job.spec, around.estimate),
         check_at=now + IDLE_RECHECK,
     )
-    if backfill.execution_id is not None or period is None:
-        return backfill, None
+    if backfill.execution_id is not None:
+        return backfill, []
     if is_held(backfill, job):
-        return replace(backfill, waiting_for=Wait.PAUSED, progress_at=now), None
-    if is_ahead(period, around.parents):  # A stall of that backfill has its own alert.
-        return replace(
-            backfill, waiting_for=Wait.PARENT, progress_at=now, check_at=now + RECHECK
-        ), None
-    if is_blocked(period, around.parents):
-        return block_next_period(backfill, now), None
-    if (wait := _find_obstacle(period, around, now)) is not None:
+        return replace(backfill, waiting_for=Wait.PAUSED, progress_at=now), []
+    records: list[Execution] = []
+    for _ in range(MAX_PASSED):
+        turn = take_turn(reader, backfill, job, around.parents)
+        if turn.wait is not None or (turn.run is not None and turn.run.live):
+            backfill, run = _wait_or_start(turn, around, now)
+            return backfill, [*records, *filter(None, [run])]
+        backfill = turn.backfill
+        records += filter(None, [turn.run])
+        if not backfill.running:
+            break
+    return backfill, records
+
+
+def _wait_or_start(
+    turn: Turn, around: Surroundings, now: Millis
+) -> tuple[Backfill, Execution | None]:
+    backfill, run, wait = turn
+    if run is None or (wait := _find_obstacle(run.logical_time, around, now)):
         return replace(backfill, waiting_for=wait, check_at=now + RECHECK), None
-    if _succeeded_on_new_data(backfill, around):
-        return cover_periods(replace(before, progress_at=now), {period}, now), None
-    run = _build_run(backfill, job, period, now)
-    if backfill.upstream and job.spec.after:
-        run = await_parents(run, now)  # It may have other parents.
-    if job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
-        backfill = replace(backfill, last_chance=period)
-    return replace(backfill, execution_id=run.id, waiting_for=None, progress_at=now), run
+    if around.job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        backfill = replace(backfill, last_chance=run.logical_time)
+    started = {"waiting_for": None, "progress_at": now, "check_at": now + IDLE_RECHECK}
+    return replace(backfill, execution_id=run.id, **started), run
 
 
 def is_held(backfill: Backfill, job: Job) -> bool:
@@ -156,8 +161,6 @@ def is_held(backfill: Backfill, job: Job) -> bool:
 def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | None:
     spec = around.job.spec
     exclusive = spec.overlap is not Overlap.ALLOW
-    if around.scheduled and around.scheduled.live:  # Its result decides whether the period runs.
-        return Wait.OTHER_RUN
     if any(
         exclusive or one.trigger is TriggerKind.BACKFILL or one.logical_time == period
         for one in around.unfinished
@@ -184,40 +187,7 @@ def _pool_has_room(around: Surroundings, now: Millis) -> bool:
     return demand.load.free_slots(needed) == needed
 
 
-def _succeeded_on_new_data(backfill: Backfill, around: Surroundings) -> bool:
-    """Whether the scheduled run has succeeded, after the request and its parents' repeats."""
-    run = around.scheduled
-    if run is None or run.state is not State.SUCCEEDED or run.due < backfill.created_at:
-        return False
-    repeated = {parent.job_id for parent, _ in around.parents if parent.all}
-    needs = run.parent_wait.needs if run.parent_wait else ()
-    return all((around.result_time(need) or 0) <= run.due for need in needs if need.id in repeated)
-
-
 def _longest_duration(spec: JobSpec, estimate: Millis) -> Millis:
     """Return how long a run takes if every attempt times out, up to an hour or the estimate."""
     limit = Allowance(spec=spec).run_time(running=False) if spec.target.expected_duration else HOUR
     return max(min(limit + _START_MARGIN, HOUR), estimate)
-
-
-def _build_run(backfill: Backfill, job: Job, period: Millis, now: Millis) -> Execution:
-    return Execution(
-        id=execution_id(job.id, now, f"{backfill.id}:{period}:{job.version}"),
-        job_id=job.id,
-        job_name=job.name,
-        namespace=job.namespace,
-        job_version=job.version,
-        trigger=TriggerKind.BACKFILL,
-        fire_time=now,
-        due=now,
-        state=State.PENDING,
-        available_at=now,
-        lane=job.spec.lane,
-        exact=job.spec.claim_when_due,
-        original_fire_time=period,
-        context=with_nominal_time(
-            update_context(None, params=backfill.params, for_children=backfill.for_children),
-            job.spec.schedule,
-            period,
-        ),
-    )

@@ -1,56 +1,44 @@
-"""Which periods of a range a backfill runs."""
+"""Which periods of a range a backfill runs, for its job and for those downstream."""
 
-from collections.abc import Mapping, Sequence
-from collections.abc import Set as AbstractSet
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
 
-from tocsin.domain.backfills.model import MAX_PERIODS, has_same_params
+from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import JobSpec
-from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.chains import Span, find_descendants, is_within, list_spans
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
 
+MAX_DOWNSTREAM = 50
+"""The maximum number of jobs that follow one backfill."""
 
-class Coverage(NamedTuple):
-    """A run of a period that has succeeded or is unfinished."""
-
-    period: Millis
-    finished: bool
-    scheduled: bool
-    params: Mapping[str, str] | None
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class PeriodHistory:
-    """What the stored executions say about a range of a job's periods."""
-
-    runs: Sequence[Coverage]
-    failed: AbstractSet[Millis]
-    """The periods that failed in a backfill, and have not succeeded since."""
+_UNDONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED, PeriodState.UNCERTAIN})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Selection:
-    """The scheduled times in a range, and those of them that need a run."""
+    """What the backfill of one job would run."""
 
+    job: Job
     scheduled: Sequence[Millis]
-    wanted: Sequence[Millis]
-    unfinished: int
-    """How many are left out because they have an unfinished run. The others have succeeded."""
+    """The scheduled times in its range."""
+    wanted: Sequence[Period]
+    unfinished: int = 0
+    """How many are left out because they are in progress. The others are done or waived."""
+    parent_ids: tuple[str, ...] = ()
+    """The jobs whose backfills it would follow."""
 
 
 def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Sequence[Millis]:
     """List the fire times in ``[since, until]``; raises ``InvalidInput`` for none or too many."""
     count = schedule.count(since, until + 1) if since <= until else 0
     if count > MAX_PERIODS:
-        message = (
-            f"the range has {count:,} scheduled times, and a backfill takes at most "
-            f"{MAX_PERIODS:,}; choose a shorter range"
-        )
-        raise InvalidInput.of("from", message, "too_large")
+        raise InvalidInput.of("from", _describe_excess(count), "too_large")
     if not count:
         message = f"the range has no past scheduled time; the schedule is: {schedule.describe()}"
         if schedule.anchor > since:
@@ -61,49 +49,102 @@ def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Se
 
 
 def select_periods(
-    spec: JobSpec,
-    scheduled: Sequence[Millis],
-    history: PeriodHistory,
-    *,
-    repeat: bool,
-    known_from: Millis,
-    params: Mapping[str, str],
+    reader: PeriodReader, job: Job, scheduled: Sequence[Millis], *, variant: str, repeat: bool
 ) -> Selection:
-    """Select the periods without a success, or with ``repeat`` all, unless a run is unfinished.
+    """Select the open, dropped and uncertain periods; with ``repeat``, all but those in progress.
 
-    Only a success with these ``params`` counts. Those before ``known_from`` may have been deleted.
-    Without ``repeat``, raises ``InvalidInput`` if a selected period may have succeeded.
+    Without ``repeat``, raises ``InvalidInput`` if a period is unknown.
     """
-    timezone, usual = spec.schedule.timezone, params == with_defaults(spec.params, None)
-    succeeded = {
-        run.period
-        for run in history.runs
-        if run.finished
-        # A scheduled run had the defaults of its day.
-        and (usual if run.scheduled or not run.params else has_same_params(run.params, params))
-    }
-    done = set() if repeat else succeeded - history.failed
-    unfinished = {run.period for run in history.runs if not run.finished}
-    idle = [one for one in scheduled if one not in unfinished]
-    wanted = [one for one in idle if one not in done]
-    unproven = [] if repeat else [one for one in wanted if one not in history.failed]
-    if unproven and unproven[0] < known_from:
-        raise _unknown_history_error(
-            f"the history before {format_local_time(known_from, timezone)} has expired",
-            "history_expired",
-        )
-    moved = {run.period for run in history.runs if run.scheduled} - set(scheduled)
-    if unproven and moved:
-        raise _unknown_history_error(
-            f"the job ran at {format_local_time(max(moved), timezone)} under another schedule",
-            "schedule_changed",
-        )
-    return Selection(scheduled=scheduled, wanted=wanted, unfinished=len(scheduled) - len(idle))
+    reader.require_history(scheduled[0])
+    keys = [PeriodKey(time, variant=variant) for time in scheduled]
+    periods = list(reader.load_periods(job, keys).values())
+    idle = [period for period in periods if period.state is not PeriodState.IN_PROGRESS]
+    if not repeat and (unknown := [one for one in idle if one.state is PeriodState.UNKNOWN]):
+        raise _unknown_history_error(unknown[-1], job.spec.schedule.timezone)
+    wanted = [period for period in idle if repeat or period.state in _UNDONE]
+    return Selection(
+        job=job, scheduled=scheduled, wanted=wanted, unfinished=len(periods) - len(idle)
+    )
 
 
-def _unknown_history_error(cause: str, code: str) -> InvalidInput:
+def select_downstream(reader: PeriodReader, root: Selection, *, repeat: bool) -> list[Selection]:
+    """Select each descendant's own undone periods within a backfill's range, parents first.
+
+    With ``repeat``, that includes all whose parents run again. A period in progress is included,
+    because its run may fail or give up. Raises ``InvalidInput`` for too many jobs or periods.
+    """
+    if (chain := find_descendants(reader, root.job, MAX_DOWNSTREAM)) is None:
+        message = f"takes at most {MAX_DOWNSTREAM} jobs; backfill them in parts"
+        raise InvalidInput.of("downstream", message, "too_large")
+    selected = {root.job.id: root}
+    for job, parent_ids in chain[1:]:
+        parents = [selected[parent_id] for parent_id in parent_ids]
+        rerun = [
+            _list_spans(job, parent, [one.key.time for one in parent.wanted]) for parent in parents
+        ]
+        whole = [_list_spans(job, parent, parent.scheduled) for parent in parents]
+        times = _list_times(reader, job, whole, rerun)
+        wanted = [
+            period
+            for period in reader.load_periods(job, list(map(PeriodKey, times))).values()
+            if period.state in _UNDONE
+            or period.state is PeriodState.IN_PROGRESS
+            or (repeat and any(is_within(spans, period.key.time) for spans in rerun))
+        ]
+        followed = _list_followed(root, parents)
+        selected[job.id] = Selection(job=job, scheduled=times, wanted=wanted, parent_ids=followed)
+    return [
+        selection for selection in selected.values() if selection.wanted and selection is not root
+    ]
+
+
+def _list_followed(root: Selection, parents: Sequence[Selection]) -> tuple[str, ...]:
+    """Return the nearest ancestors that get a backfill."""
+    ids = (
+        job_id
+        for parent in parents
+        for job_id in ([parent.job.id] if parent.wanted or parent is root else parent.parent_ids)
+    )
+    return tuple(dict.fromkeys(ids))
+
+
+def _list_spans(job: Job, parent: Selection, times: Sequence[Millis]) -> list[Span]:
+    return list_spans(job.spec.schedule, parent.job.spec.schedule, times)
+
+
+def _list_times(
+    reader: PeriodReader, job: Job, *choices: Sequence[Sequence[Span]]
+) -> Sequence[Millis]:
+    """List a job's planned times within the first choice of spans that has few enough."""
+    schedule, count = job.spec.schedule, 0
+    end = min(reader.now + 1, reader.first_unplanned(job) or reader.now + 1)
+    for choice in choices:
+        if not (spans := [own for own in choice if own]):
+            return []
+        since, until = min(own[0][0] for own in spans), min(end, max(own[-1][1] for own in spans))
+        if (count := schedule.count(since, until) if since < until else 0) <= MAX_PERIODS:
+            times = schedule.between(since, until) if count else []
+            return [time for time in times if any(is_within(own, time) for own in spans)]
+    raise InvalidInput.of(
+        "downstream", f"for job {job.name!r}, {_describe_excess(count)}", "too_large"
+    )
+
+
+def _describe_excess(count: int) -> str:
+    return (
+        f"the range has {count:,} scheduled times, and a backfill takes at most {MAX_PERIODS:,}; "
+        "choose a shorter range"
+    )
+
+
+def _unknown_history_error(newest: Period, timezone: str) -> InvalidInput:
+    time = format_local_time(newest.key.time, timezone)
+    if newest.reason is Cause.HISTORY_EXPIRED:
+        cause = f"the history up to {time} has expired"
+    else:
+        cause = f"around {time} the job ran under another schedule"
     message = (
         f"{cause}, so Tocsin cannot tell which periods have succeeded; begin after that time, "
         "or run all periods"
     )
-    return InvalidInput.of("from", message, code)
+    return InvalidInput.of("from", message, newest.reason.value)

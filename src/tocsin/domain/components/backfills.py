@@ -22,7 +22,7 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     if backfill.running and now > backfill.progress_at + backfill.patience:
         causes.append(f"The backfill is stalled, waiting for {_describe_wait(backfill)}")
     if backfill.failures:
-        if not backfill.running and backfill.periods:
+        if not backfill.running and backfill.remaining:
             causes.append("The backfill has stopped after too many failures")
         first = backfill.failures[0]
         period = format_local_time(first.fire_time, backfill.timezone)
@@ -34,8 +34,8 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         job.name,
         namespace=job.namespace,
         cause=". ".join(causes),
-        remedy=f"`{command}` shows its progress. Once it has ended, backfill the range again to "
-        f"repeat what failed. `{command} --cancel` gives it up.",
+        remedy=f"`{command}` shows its progress. Once it has ended, "
+        f"`tocsin jobs repair {job.name}` repeats what failed. `{command} --cancel` gives it up.",
     )
     return replace(problem, tags=job.spec.tags)
 

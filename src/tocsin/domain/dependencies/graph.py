@@ -1,6 +1,8 @@
 """What follows from the links between jobs: inherited schedules, and cycles."""
 
 from collections.abc import Collection, Mapping, Sequence
+from contextlib import suppress
+from graphlib import CycleError, TopologicalSorter
 
 from msgspec.structs import replace
 
@@ -75,6 +77,22 @@ def find_cycle(start: str, parents: Mapping[str, Collection[str]]) -> list[str] 
     while path[-1] != start:
         path.append(reached_from[path[-1]])
     return path[::-1]
+
+
+def find_depths(jobs: Collection[Job]) -> dict[str, int]:
+    """Return, by id, how many generations of a job's ancestors are among some jobs."""
+    ids = {job.name: job.id for job in jobs}
+    parents = {
+        job.id: [
+            ids[entry.name] for entry in job.spec.after if entry.kind == "job" and entry.name in ids
+        ]
+        for job in jobs
+    }
+    depths = dict.fromkeys(parents, 0)
+    with suppress(CycleError):  # Names can be out of date for a moment.
+        for job_id in TopologicalSorter(parents).static_order():
+            depths[job_id] = max((depths[parent] + 1 for parent in parents[job_id]), default=0)
+    return depths
 
 
 def cycle_error(names: Sequence[str] = ()) -> InvalidInput:

@@ -48,7 +48,17 @@ class Need(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The parent's scheduled time whose result counts."""
     since: Millis | None = None
     """If set, a result for this time or any later one counts too."""
+    trigger_id: str = ""
+    """That of the period, if parent and child have inherited it from the same trigger."""
+    after: Millis | None = None
+    """If set, any success that ended after this instant counts too."""
     met: bool = False
+    blocked: bool = False
+    """Whether the parent's period is neither done nor in progress."""
+
+    def same_period(self, other: "Need") -> bool:
+        """Whether two needs of one parent ask for the same result."""
+        return (self.period, self.since) == (other.period, other.since)
 
     def accepts(self, period: Millis) -> bool:
         """Whether the parent's result for a period counts."""
@@ -64,6 +74,13 @@ class ParentWait(Value, frozen=True, kw_only=True, omit_defaults=True):
     needs: tuple[Need, ...] = ()
     causes: tuple[str, ...] = ()
     """Once the run is skipped: the ids of its unmet parents, then of those that they waited for."""
+    blocked_at: Millis | None = None
+    """Since when a need is blocked."""
+
+    @property
+    def blockers(self) -> list[Need]:
+        """The needs that stay unmet unless somebody acts."""
+        return [need for need in self.needs if need.blocked]
 
     @property
     def unmet(self) -> list[Need]:

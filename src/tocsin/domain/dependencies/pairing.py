@@ -18,6 +18,7 @@ from tocsin.domain.monitors.model import Monitor, MonitorSpec
 from tocsin.domain.monitors.start_end_pairing import find_run
 from tocsin.domain.monitors.state import MonitorState, Report, Run
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.nominal_times import paired_time
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.domain.value import Value
 
@@ -41,6 +42,8 @@ class ParentResult(Value, frozen=True, kw_only=True):
     parent_id: str
     period: Millis
     succeeded: bool = True
+    at: Millis | None = None
+    """When it ended, if that was not just now."""
 
 
 def period_schedule(subject: Job | Monitor) -> Schedule | None:
@@ -81,7 +84,10 @@ def _find_periods(
         if standby or own.is_on_demand:
             return None, fire_time
         return None, (newest_at_or_before(own, fire_time - 1) or child.created_at) + 1
-    period = newest_at_or_before(schedule, fire_time)
+    if standby:  # It cannot know of a miss before the original was due.
+        period = newest_at_or_before(schedule, fire_time)
+    else:
+        period = paired_time(own, schedule, fire_time)
     valid_from = parent.rescheduled_at or subject.created_at
     if period is not None and period >= valid_from:
         return period, None
@@ -92,16 +98,19 @@ def _find_periods(
         # Its calendar has postponed that run, so the one before is stale.
         if not standby:
             period = first
-        elif (moved := schedule.next_after(valid_from)) and not _has_run_for(own, schedule, moved):
+        elif (moved := schedule.next_after(valid_from)) and not find_standby_time(
+            own, schedule, moved
+        ):
             period = moved
     is_history = period is not None and fire_time < first
     return period, None if is_history else first
 
 
-def _has_run_for(child: Schedule, parent: Schedule, period: Millis) -> bool:
-    """Whether one of a child's scheduled times pairs with a parent's period."""
-    fire_time = child.next_after(period - 1)
-    return fire_time is not None and newest_at_or_before(parent, fire_time) == period
+def find_standby_time(standby: Schedule, monitor: Schedule, period: Millis) -> Millis | None:
+    """Return the first of a standby's scheduled times that pairs with its monitor's period."""
+    fire_time = standby.next_after(period - 1)
+    is_paired = fire_time is not None and newest_at_or_before(monitor, fire_time) == period
+    return fire_time if is_paired else None
 
 
 def find_monitor_results(
@@ -120,10 +129,10 @@ def find_monitor_results(
         elif state.began_at is not None:
             # A run also stands for a due time that it outlasts.
             found[newest_at_or_before(schedule, ended_at)] = False
-            found[_period_of_run(monitor.spec, schedule, state.began_at)] = False
+            found[period_of_run(monitor.spec, state.began_at)] = False
             began = _start_of_last_success(state) if ended is None else ended.last_start
             if began is not None:
-                found[_period_of_run(monitor.spec, schedule, began)] = True
+                found[period_of_run(monitor.spec, began)] = True
     except ValueError:  # An unknown time zone must not fail a report.
         return []
     return [
@@ -178,7 +187,10 @@ def _start_of_last_success(state: MonitorState) -> Millis | None:
     return ended - (state.duration or 0) if ended > (state.failed_at or 0) else None
 
 
-def _period_of_run(spec: MonitorSpec, schedule: Schedule, began: Millis) -> Millis | None:
+def period_of_run(spec: MonitorSpec, began: Millis) -> Millis | None:
+    """Return the period of a monitor with fixed times for which a run began."""
+    if (schedule := spec.schedule) is None:
+        return None
     following = schedule.next_after(began)
     if following is not None and began >= earliest_report_time(spec, following):
         return following

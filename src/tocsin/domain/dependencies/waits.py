@@ -1,21 +1,18 @@
 """What becomes of a run that waits for its parents."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 from enum import Enum, auto
-from typing import TypeAlias
 
 from msgspec.structs import replace
 
 from tocsin.domain.dependencies.model import Need, ParentWait
-from tocsin.domain.dependencies.pairing import LinkedParent, find_need
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
-from tocsin.domain.executions.run_context import update_context
+from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.monitors.deadlines import miss_deadline
-from tocsin.domain.monitors.due_times import run_deadline
-from tocsin.domain.monitors.model import Health, Monitor
-from tocsin.domain.monitors.state import Outage
+from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
+from tocsin.domain.periods.parents import Standing, check_parents
+from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.value import Value
 
 LAST_RUN_WAIT: Millis = DAY
@@ -23,9 +20,6 @@ LAST_RUN_WAIT: Millis = DAY
 
 PLANNED_ON_TIME: Millis = 5 * SECOND
 """A run that is created later, as after an outage, gets its whole wait from then."""
-
-HasResult: TypeAlias = Callable[[Need], bool]
-"""Whether a parent has a success that a need accepts; for a standby, any run."""
 
 
 class Outcome(Enum):
@@ -47,8 +41,11 @@ class Decision(Value, frozen=True, kw_only=True):
     """When time alone can next change the outcome."""
 
 
-def await_parents(execution: Execution, now: Millis) -> Execution:
-    """Return a new execution as waiting for its job's parents, outside the index of claims."""
+def await_parents(execution: Execution, now: Millis, needs: Sequence[Need] = ()) -> Execution:
+    """Return a new execution as waiting for its job's parents, outside the index of claims.
+
+    ``needs`` are those that an earlier run of its period has recorded.
+    """
     return replace(
         execution,
         state=State.PENDING,
@@ -56,68 +53,58 @@ def await_parents(execution: Execution, now: Millis) -> Execution:
         available_at=None,
         queued=False,
         exact=True,
-        context=update_context(execution.context, wait=ParentWait(since=now)),
+        context=update_context(execution.context, wait=ParentWait(since=now, needs=tuple(needs))),
     )
 
 
-def run_after(child: Job, period: Millis, now: Millis) -> Execution:
+def run_after(child: Job, key: PeriodKey, origin: str, now: Millis) -> Execution:
     """Build the run that a success of a first parent without a schedule starts."""
     execution = Execution(
-        id=execution_id(child.id, period),
+        id=execution_id(child.id, key.time, key.trigger_id),
         job_id=child.id,
         job_name=child.name,
         namespace=child.namespace,
         job_version=child.version,
         trigger=TriggerKind.SCHEDULE,
-        fire_time=period,
+        fire_time=key.time,
         due=now,
         state=State.PENDING,
         lane=child.spec.lane,
         exact=True,
+        context=update_context(None, trigger_id=key.trigger_id, origin=origin),
     )
     return await_parents(execution, now)
 
 
-def decide(
-    run: Execution,
-    job: Job,
-    parents: Sequence[LinkedParent],
-    has_result: HasResult,
-    *,
-    now: Millis,
-    deadlines_apply: Callable[[], bool],
-    outages: Callable[[], Sequence[Outage]],
-) -> Decision:
-    """Pair a waiting run with its parents as they are now, and decide whether it goes on waiting.
-
-    ``deadlines_apply`` returns false while results may arrive that an outage of Tocsin has delayed.
-    """
-    wait = run.parent_wait or ParentWait(since=run.due)
-    # A success stays known to the run, however long it waits for others.
-    met = {(one.id, one.period, one.since) for one in wait.needs if one.met and not one.standby}
-    needs, misses_at, checks, original_ran = [], [], [], False
-    for position, parent in enumerate(parents[: len(job.spec.after)]):
-        need = find_need(job, position, parent, run.logical_time)
-        if not need.standby:
-            is_met = (need.id, need.period, need.since) in met or has_result(need)
-        elif (missed_at := _find_miss_deadline(parent, need, outages())) is None:
-            is_met = False
-            original_ran |= has_result(need)
-        else:
-            is_met = missed_at <= now and deadlines_apply()
-            original_ran |= has_result(need) or (is_met and _is_excused(parent, need, now))
-            misses_at.append(missed_at)
-            checks += [] if is_met else [missed_at]
-        needs.append(replace(need, met=is_met and not (need.standby and original_ran)))
-    only_standby = len(misses_at) == len(needs)
+def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
+    """Check a waiting run's parents as they are now, and decide whether it goes on waiting."""
+    now, wait = reader.now, run.parent_wait or ParentWait(since=run.due)
+    key = PeriodKey(run.logical_time, find_trigger_id(run))
+    checked = check_parents(reader, job, key, (run.context or NO_CONTEXT).origin, wait.needs)
+    standings = {check.standing for check in checked}
+    misses_at = [check.check_at for check in checked if check.need.standby and check.check_at]
+    only_standby = len(misses_at) == len(checked)
     until = max([*misses_at, 0 if only_standby else _find_end(run, job, wait.since)])
-    wait = replace(wait, until=until, needs=tuple(needs))
-    if original_ran:
+    wait = replace(
+        wait,
+        until=until,
+        needs=tuple(check.need for check in checked),
+        blocked_at=(wait.blocked_at or now) if Standing.BLOCKED in standings else None,
+    )
+    # A user asked for the parents' retries too, however long they take.
+    follows_retries = run.trigger is TriggerKind.RETRY and standings <= {
+        Standing.MET,
+        Standing.PENDING,
+    }
+    if Standing.NOT_NEEDED in standings:
         outcome = Outcome.NOT_NEEDED
     elif not wait.unmet:
         outcome = Outcome.START
+    elif until <= now and not follows_retries and reader.deadlines_apply():
+        outcome = Outcome.GIVE_UP
     else:
-        outcome = Outcome.GIVE_UP if until <= now and deadlines_apply() else Outcome.WAIT
+        outcome = Outcome.WAIT
+    checks = (check.check_at for check in checked if check.check_at and not check.need.met)
     return Decision(outcome=outcome, wait=wait, check_at=min([until, *checks]))
 
 
@@ -131,40 +118,14 @@ def _find_end(run: Execution, job: Job, since: Millis) -> Millis:
         return start + LAST_RUN_WAIT
 
 
-def _find_miss_deadline(
-    parent: LinkedParent, need: Need, outages: Sequence[Outage]
-) -> Millis | None:
-    """Return when a monitor's run counts as missed; ``None`` while the monitor cannot tell."""
-    monitor, state = parent.subject, parent.state
-    if not isinstance(monitor, Monitor) or state is None or state.health is Health.PAUSED:
-        return None
-    schedule, due = monitor.spec.schedule, need.period
-    if schedule is None or (due is None and need.since is None):
-        return None
-    if due is None:
-        due = need.since or 0
-        if schedule.interval and state.due_at is not None:
-            due += (state.due_at - due) % schedule.interval
-    return miss_deadline(monitor.spec, due, outages)
-
-
-def _is_excused(parent: LinkedParent, need: Need, now: Millis) -> bool:
-    """Whether a monitor expected no run: it was not scheduled then, or an earlier run goes on."""
-    monitor, state = parent.subject, parent.state
-    assert isinstance(monitor, Monitor)  # noqa: S101  # it has a deadline
-    assert state is not None  # noqa: S101
-    valid_from = parent.rescheduled_at or monitor.created_at
-    if need.period is not None and parent.last_period != need.period < valid_from:
-        return True
-    return any(not run.expired and run_deadline(monitor.spec, run) > now for run in state.runs)
-
-
 def describe_unmet(wait: ParentWait | None) -> str:
     """Name the parents that a run waits for, such as ``load-eu and the monitor feed``."""
-    names = [
-        one.name if one.kind == "job" else f"the monitor {one.name}"
-        for one in (wait.unmet if wait else ())
-    ]
+    return name_parents(wait.unmet if wait else ())
+
+
+def name_parents(needs: Sequence[Need]) -> str:
+    """Name the parents of some needs."""
+    names = [need.name if need.kind == "job" else f"the monitor {need.name}" for need in needs]
     if len(names) > 1:
         return f"{', '.join(names[:-1])} and {names[-1]}"
     return names[0] if names else "its parents"

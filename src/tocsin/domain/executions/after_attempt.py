@@ -17,10 +17,12 @@ from tocsin.domain.executions.model import (
     lost_attempt,
 )
 from tocsin.domain.executions.run_context import NO_CONTEXT
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
 from tocsin.domain.jobs.parameters import lacks_values
 from tocsin.domain.pools.model import requested_hold
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.zones import zone_offsets
 
 # Aliases for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
@@ -44,9 +46,12 @@ def settle_attempt(
     """
     if retry_after and spec.pool is not None:
         attempt = replace(attempt, holds_pool_until=requested_hold(attempt, retry_after, now))
-    attempts = (*execution.attempts, attempt)
     if attempt.error_kind is None:
+        attempts = (*execution.attempts, attempt)
         return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)
+    if spec.delivery is DeliveryMode.AT_MOST_ONCE and not request_written:
+        attempt = replace(attempt, sent=False)
+    attempts = (*execution.attempts, attempt)
     if attempt.error_kind is ErrorKind.CANCELLED:
         return close_execution(execution, State.CANCELLED, Reason.REQUESTED, now, attempts=attempts)
     counted = count_attempts_used(attempts)
@@ -126,7 +131,8 @@ def _was_requested_during_pause(execution: Execution, job: Job) -> bool:
 def was_rescheduled(execution: Execution, job: Job) -> bool:
     """Whether an edit has removed a scheduled run's fire times from the schedule.
 
-    A run that has made an attempt keeps its retries, unless the job's only run was moved.
+    A run that has made an attempt keeps its retries, unless the job's only run was moved. A child
+    keeps the periods of a schedule that it followed, unless their day was closed.
     """
     schedule, fire_time = job.spec.schedule, execution.fire_time
     if execution.trigger is not TriggerKind.SCHEDULE or execution.job_version >= job.version:
@@ -136,10 +142,20 @@ def was_rescheduled(execution: Execution, job: Job) -> bool:
     if job.spec.after and schedule.is_on_demand:  # Its first parent gave it the time.
         return False
     try:
+        if job.spec.inherits_schedule and not job.spec.after[0].standby:
+            return _is_closed_day(schedule, fire_time)
         kept = schedule.next_after(fire_time - 1)
     except ValueError:  # An unknown time zone must not fail the claims of other jobs.
         return False
     return kept is None or kept > (execution.skipped_until or fire_time)
+
+
+def _is_closed_day(schedule: Schedule, instant: Millis) -> bool:
+    """Whether an instant's day has no runs, because its calendar is closed."""
+    if (days := schedule.days) is None or days.moves_runs:
+        return False
+    offset = zone_offsets(schedule.timezone).period_at(instant // SECOND).offset
+    return not days.open_days.is_open((instant + offset * SECOND) // DAY)
 
 
 def _is_first_token_rejection(attempts: tuple[Attempt, ...]) -> bool:

@@ -34,9 +34,7 @@ class Outcomes:
         self.counts: dict[tuple[Millis, str, bool], ExecutionCounters] = {}
         """By minute, namespace, and whether the runs are excused."""
         self.reruns: list[Execution] = []
-        """Runs for an earlier period, which may belong to a backfill."""
-        self.backfilled: list[Execution] = []
-        """Those of them that say nothing about their job's health."""
+        """Runs that are for an earlier period or have a window, and so may concern a backfill."""
         self.results: list[Execution] = []
         """The other successes and failures."""
         self.lost: list[Execution] = []
@@ -59,8 +57,9 @@ class Outcomes:
             if run.original_fire_time is not None:
                 self.reruns.append(run)
                 if not _concerns_job(run, last_planned):
-                    self.backfilled.append(run)
                     continue
+            elif run.context is not None and run.context.since is not None:
+                self.reruns.append(run)
             if state is _SUCCEEDED or state is _FAILED:
                 results.append(run)
             elif run.reason is not Reason.MISFIRE or run.job_id not in running:
@@ -81,12 +80,15 @@ class Outcomes:
 def _concerns_job(run: Execution, last_planned: LastPlanned) -> bool:
     """Whether a result counts for its job's health and incident.
 
-    Of a backfill's results, only a success for the latest scheduled period does, like a retry.
+    Of a backfill's results, only a success does, like a retry: a repair's, or one for the latest
+    scheduled period.
     """
     if run.trigger is not TriggerKind.BACKFILL:
         return True
     if run.state is not State.SUCCEEDED:
         return False
+    if run.retry_of is not None:
+        return True
     latest = last_planned(run.job_id, run.finished_at or run.due)
     return latest is not None and run.logical_time >= latest
 

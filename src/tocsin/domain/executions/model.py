@@ -65,6 +65,8 @@ class Reason(StrEnum):
     """Its parents did not succeed in time. A pending execution has it while it waits for them."""
     NOT_NEEDED = "not_needed"
     """The monitor of a standby has reported the run."""
+    SUPERSEDED = "superseded"
+    """A user started another run for the same period."""
 
 
 class ErrorKind(StrEnum):
@@ -149,6 +151,8 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     """Until when the response holds back the job's pool; see ``requested_hold``."""
     started: bool = True
     """False if no runner started the command; ``started_at`` is then when the wait began."""
+    sent: bool = True
+    """False if an ``at_most_once`` call failed before any of it was written."""
 
 
 class Execution(Value, frozen=True, kw_only=True, gc=False):
@@ -226,10 +230,14 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
         return self.state is _PENDING and self.reason is Reason.UPSTREAM
 
     @property
+    def is_custom(self) -> bool:
+        """Whether it has its own body or parameters, and so does not do the job's usual work."""
+        return self.input is not None or (self.context is not None and self.context.partial)
+
+    @property
     def counts_for_children(self) -> bool:
-        """Whether its success is the result for its period that the job's children wait for."""
-        context = self.context or NO_CONTEXT
-        return context.for_children or not (context.partial or self.input is not None)
+        """Whether it belongs to the period that the children of a scheduled job wait for."""
+        return (self.context or NO_CONTEXT).for_children or not self.is_custom
 
     @property
     def parent_wait(self) -> ParentWait | None:

@@ -7,6 +7,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.series import Series
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.nominal_times import nominal_time
 from tocsin.domain.value import Value
@@ -30,6 +31,12 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether children accept the run even if it is partial, as after an edit of a default."""
     nominal_time: Millis | None = None
     """The time that ``when_closed`` moved the period from. Later edits and retries keep it."""
+    trigger_id: str = ""
+    """The trigger whose period the run repeats, or has inherited from a parent."""
+    origin: str | None = None
+    """The id of the unscheduled job or monitor at which an inherited period began."""
+    covers: tuple[Series, ...] | None = None
+    """If the job has parents, the earlier periods in the run's window for which they were done."""
 
 
 NO_CONTEXT = RunContext()

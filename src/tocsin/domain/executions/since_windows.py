@@ -13,6 +13,7 @@ from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.periods.series import includes_time
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 
@@ -26,13 +27,13 @@ def bind_context(execution: Execution, job: Job, covered_until: Millis | None) -
     context, declared = execution.context or NO_CONTEXT, job.spec.params
     params = with_defaults(declared, context.params)
     differs = execution.input is not None or params != with_defaults(declared, None)
-    since = context.since
+    # The parameters of other runs differ only if a default was edited since their creation.
+    is_usual = context.for_children or execution.trigger is TriggerKind.SCHEDULE
+    partial, since = context.partial or (differs and not is_usual), context.since
     if since is None and covered_until is not None:
-        if differs and execution.trigger is TriggerKind.BACKFILL:
+        if partial and execution.trigger is TriggerKind.BACKFILL:
             covered_until = execution.logical_time  # Or each run would repeat the earlier ones.
         since = _window_start(execution, job.spec.schedule, covered_until)
-    # A scheduled run differs only if a default was edited between its attempts.
-    partial = differs and execution.trigger is not TriggerKind.SCHEDULE
     bound = update_context(context, params=params or None, since=since, partial=partial)
     return execution if bound == execution.context else replace(execution, context=bound)
 
@@ -41,8 +42,9 @@ def _window_start(execution: Execution, schedule: Schedule, covered_until: Milli
     end = execution.logical_time
     if covered_until < end:
         return covered_until
-    # All is covered. Only someone who asked for this past period wants it processed again.
-    return end if execution.original_fire_time is None else period_start(schedule, end)
+    # A later window has passed this period: before its parents had done it, or a user repeats it.
+    is_late = execution.original_fire_time is not None or execution.parent_wait is not None
+    return period_start(schedule, end) if is_late else end
 
 
 def first_window_start(job: Job) -> Millis:
@@ -71,3 +73,13 @@ def covered_window(execution: Execution) -> tuple[Millis, Millis] | None:
     if execution.state is not State.SUCCEEDED or context.since is None or context.partial:
         return None
     return context.since, execution.logical_time
+
+
+def window_includes(run: Execution, time: Millis) -> bool:
+    """Whether a run's window includes the usual work of another period."""
+    context = run.context or NO_CONTEXT
+    if context.since is None or run.is_custom or not context.since < time <= run.logical_time:
+        return False
+    if context.covers is None:
+        return context.wait is None
+    return includes_time(context.covers, time)

@@ -224,6 +224,8 @@ def _attempt_to_json(attempt: Attempt) -> Json:
         encoded["details"] = attempt.details
     if not attempt.started:
         encoded["started"] = False
+    if not attempt.sent:
+        encoded["sent"] = False
     if attempt.holds_pool_until:
         encoded["holds_pool_until"] = attempt.holds_pool_until
     return encoded
@@ -245,6 +247,7 @@ def attempts_from_json(data: Sequence[Mapping[str, Any]]) -> tuple[Attempt, ...]
             response=None if item["response"] is None else ResponseExcerpt(**item["response"]),
             details=item.get("details"),
             started=item.get("started", True),
+            sent=item.get("sent", True),
             holds_pool_until=item.get("holds_pool_until"),
             steps=tuple(
                 RedirectStep(method=step["method"], url=step["url"], status=step["status"])

@@ -28,11 +28,11 @@ class BackfillStarter:
         failure: Exception | None = None
         for backfill_id in await self._store.list_due_backfills(now):
             try:
-                run = await self._store.advance_backfill(backfill_id, now=self._clock.now())
+                runs = await self._store.advance_backfill(backfill_id, now=self._clock.now())
             except (StoreCorrupt, ValueError) as error:
                 failure = error
                 continue
-            if run is not None and not run.awaits_parents:  # The store announces those.
-                self._bus.publish(ExecutionsChanged(executions=[run]))
+            if runs:
+                self._bus.publish(ExecutionsChanged(executions=runs))
         if failure is not None:
             raise failure

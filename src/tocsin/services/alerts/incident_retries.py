@@ -7,8 +7,10 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.rules_and_silences import FOREVER
-from tocsin.domain.executions.manual_retry_periods import is_missed_run
 from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.repeats import is_missed_run
+from tocsin.domain.periods.state import has_given_up
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.common.durations import require_duration
 from tocsin.services.common.schemas import Duration
@@ -73,7 +75,11 @@ class IncidentRetryService(ScopedService):
         by_id = {one.id: one for one in subjects}
         unsuccessful = await self._store.list_unsuccessful(periods)
         selection = await self._scheduler.select(
-            [one for one in unsuccessful if _belongs_to_incident(one, by_id[one.job_id])],
+            [
+                one
+                for one in unsuccessful
+                if _belongs_to_incident(one, jobs[one.job_id], by_id[one.job_id])
+            ],
             jobs,
             latest_only=bool(fields.get("latest_only")),
         )
@@ -83,9 +89,9 @@ class IncidentRetryService(ScopedService):
         return result
 
 
-def _belongs_to_incident(execution: Execution, subject: Subject) -> bool:
+def _belongs_to_incident(execution: Execution, job: Job, subject: Subject) -> bool:
     """Whether an execution failed, or is a run that the incident reports as not done."""
-    if execution.state is State.FAILED:
+    if execution.state is State.FAILED or has_given_up(job, execution):
         return True
     reported = subject.trouble is Trouble.MISSED or execution.id == subject.execution_id
     return reported and is_missed_run(execution)

@@ -1,4 +1,4 @@
-"""The request for a backfill, and its range."""
+"""The requests for a backfill and for a repair, and their range."""
 
 from typing import Annotated, Required
 
@@ -7,7 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.services.common.local_times import FORMS, read_local_time
+from tocsin.services.common.local_times import FORMS, read_local_range
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.parameters import ParamValue
 
@@ -20,7 +20,9 @@ BackfillIn = TypedDict(
             Annotated[_Bound, Field(description=f"Included: {FORMS}, in the job's time zone.")]
         ],
         "to": Annotated[_Bound | None, Field(description="Included too; by default now.")],
-        "all": Annotated[bool | None, Field(description="Also run the periods that succeeded.")],
+        "all": Annotated[
+            bool | None, Field(description="Also run the periods that are done, waived or unknown.")
+        ],
         "downstream": Annotated[
             bool | None,
             Field(description="Also run the jobs that wait for these periods, and theirs in turn."),
@@ -35,13 +37,26 @@ BackfillIn = TypedDict(
 BackfillIn.__doc__ = "A range of a job's past scheduled times."
 with_config(STRICT)(BackfillIn)
 
+RepairIn = TypedDict(
+    "RepairIn",
+    {
+        "from": Annotated[
+            _Bound | None,
+            Field(description=f"Included: {FORMS}, in the job's time zone. By default no limit."),
+        ],
+        "to": Annotated[_Bound | None, Field(description="Included too; by default now.")],
+    },
+    total=False,
+)
+RepairIn.__doc__ = "The range in which a repair searches for open periods."
+with_config(STRICT)(RepairIn)
 
-def read_range(start: str, end: str | None, timezone: str, now: Millis) -> tuple[Millis, Millis]:
-    """Return the first and last instant of a range; raises ``InvalidInput`` if it is invalid."""
-    since = read_local_time(start, "from", timezone).first
-    until = now if end is None else read_local_time(end, "to", timezone).last
+
+def read_range(
+    start: str | None, end: str | None, timezone: str, now: Millis
+) -> tuple[Millis, Millis]:
+    """Return the first and last past instant of a range; raises ``InvalidInput`` if invalid."""
+    since, until = read_local_range(start, end, timezone)
     if since > now:
-        raise InvalidInput.of("from", f"{start!r} is in the future; a backfill runs past periods")
-    if until < since:
-        raise InvalidInput.of("to", f"{end!r} is before the start of the range, {start!r}")
+        raise InvalidInput.of("from", f"{start!r} is in the future; only past periods can run")
     return since, min(until, now)

@@ -1,60 +1,77 @@
-"""Previewing, starting, listing and cancelling backfills."""
+"""Previewing, starting, listing and cancelling backfills and repairs."""
 
-from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Protocol
 
 from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
-from tocsin.domain.access.audit import AuditSubject
-from tocsin.domain.backfills.model import Backfill, end_if_done, pack_periods
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.backfills.model import Backfill, end_if_done
 from tocsin.domain.backfills.pacing import STALL_AFTER
-from tocsin.domain.backfills.selection import Selection, list_scheduled_times, select_periods
-from tocsin.domain.errors import Conflict, InvalidInput
-from tocsin.domain.formats import BACKFILL
+from tocsin.domain.backfills.repair import RepairPlan, plan_repair
+from tocsin.domain.backfills.selection import (
+    Selection,
+    list_scheduled_times,
+    select_downstream,
+    select_periods,
+)
+from tocsin.domain.errors import Conflict, Forbidden, InvalidInput
+from tocsin.domain.formats import BACKFILL, REPAIR
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.jobs.lifecycle import reject_retired
-from tocsin.domain.jobs.model import Job, JobStatus
-from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.jobs.model import Job, JobStatus, Json
+from tocsin.domain.periods.identity import params_variant
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.series import pack_times
 from tocsin.domain.secrets.redaction import mask_sensitive
-from tocsin.services.backfills.downstream import JobPeriods, select_downstream
-from tocsin.services.backfills.schemas import BackfillIn, read_range
+from tocsin.services.backfills.schemas import BackfillIn, RepairIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
+from tocsin.services.executions.manual_runs import accepts_params
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.jobs.parameters import read_values
-from tocsin.store.port import (
-    AuditStore,
-    BackfillStore,
-    ChildReader,
-    JobStore,
-    JobView,
-    MaintenanceStore,
-    NodeReader,
-)
+from tocsin.store.port import AuditStore, BackfillStore, JobStore, JobView, NodeReader, PeriodStore
 
 MAX_LISTED = 20
 
 
-class _Store(
-    AuditStore, BackfillStore, ChildReader, JobStore, MaintenanceStore, NodeReader, Protocol
-): ...
+class _Store(AuditStore, BackfillStore, JobStore, NodeReader, PeriodStore, Protocol): ...
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class BackfillView:
+    """A backfill with those that follow it, as far as the caller may see their jobs."""
+
+    backfill: Backfill
+    children: Sequence[tuple[Job, Backfill]] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RequestedBackfill:
     """The result of a request for a backfill."""
 
-    backfill: Backfill
+    view: BackfillView
     replayed: bool
     """Whether an earlier request with the same idempotency key created it."""
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RequestedRepair:
+    """The result of a request for a repair."""
+
+    plan: RepairPlan
+    backfills: Mapping[str, Backfill] = field(default_factory=dict)
+    """The backfill of each step, by job id."""
+    replayed: bool = False
+    """Whether an earlier request created them. The plan then has their jobs, but no periods."""
+
+
 class BackfillService(AuditedService[_Store]):
-    """Manages backfills. The engine starts their runs."""
+    """Manages backfills, of which a repair has one for each job. The engine starts their runs."""
 
     def __init__(
         self,
@@ -69,7 +86,7 @@ class BackfillService(AuditedService[_Store]):
         self._bus = bus
         self._executions = executions
 
-    async def preview(self, ref: str, data: object) -> Sequence[JobPeriods]:
+    async def preview(self, ref: str, data: object) -> Sequence[Selection]:
         """Return what ``start`` would run for the job and for those downstream, or its error."""
         view = await self._get_job(ref)
         return await self._plan(view, validate_input(BackfillIn, data))
@@ -85,52 +102,75 @@ class BackfillService(AuditedService[_Store]):
         namespace, operation = job.namespace, f"jobs.backfill:{job.id}"
         keyed = IdempotencyKey.for_request(namespace, operation, key, data)
         if earlier := await self._find_earlier(keyed):
-            return RequestedBackfill(backfill=earlier, replayed=True)
-        plans = await self._plan(view, fields)
+            return RequestedBackfill(view=await self._add_children(earlier[0]), replayed=True)
+        selections = await self._plan(view, fields)
         (await UpgradeGuard.load(self._store, now)).require([BACKFILL])
-        ids = {one.job.id: self._new_id() for one in plans}
-        downstream = [self._build(one, ids, now) for one in plans[1:]]
-        params, defaults = _read_params(job, fields), with_defaults(job.spec.params, None)
+        params = _read_params(job, fields)
+        variant, repeat = params_variant(job.spec, params), bool(fields.get("all"))
+        own, *downstream = self._build(selections, now, repeat=repeat or bool(variant))
         backfill = replace(
-            self._build(plans[0], ids, now),
-            all=bool(fields.get("all")),
+            own,
+            job_version=job.version,  # A pause before the request does not hold it.
+            all=repeat,
             params=params or None,
-            downstream=tuple(one.job.name for one in plans[1:]),
-            for_children=bool(fields.get("downstream")) or params == defaults,
+            variant=variant,
+            for_children=bool(fields.get("downstream")) or not variant,
         )
-        entry = self._new_audit_entry(
-            "job.backfill",
-            _audit_subject(job),
-            after={
-                "backfill": backfill.id,
-                "from": format_instant(backfill.first),
-                "to": format_instant(backfill.last),
-                "all": backfill.all,
-                "periods": backfill.remaining,
-                **({"downstream": [*backfill.downstream]} if downstream else {}),
-                **({"params": mask_sensitive(backfill.params)} if backfill.params else {}),
-            },
+        details: dict[str, Json] = {
+            "backfill": backfill.id,
+            "from": format_instant(backfill.first),
+            "to": format_instant(backfill.last),
+            "all": backfill.all,
+            "periods": backfill.remaining,
+            **({"downstream": [*backfill.downstream]} if downstream else {}),
+            **({"params": mask_sensitive(backfill.params)} if backfill.params else {}),
+        }
+        entry = self._new_audit_entry("job.backfill", _audit_subject(job), after=details)
+        stored = await self._add([backfill, *downstream], selections, keyed, [entry])
+        return RequestedBackfill(
+            view=await self._add_children(stored[0]), replayed=stored[0].id != backfill.id
         )
-        stored = await self._store.add_backfill(
-            backfill,
-            downstream=downstream,
-            read_at=now,
-            request=None if keyed is None else keyed.to_record([backfill.id], now),
-            audit=[entry],
-        )
-        if stored.id != backfill.id and await self._find_earlier(keyed) is None:
-            busy = next(one.job for one in plans if one.job.id == stored.job_id)
-            raise Conflict(
-                f"job {busy.name!r} has a running backfill; wait for its end, or cancel it",
-                code="backfill_running",
+
+    async def preview_repair(self, ref: str, data: object) -> RequestedRepair:
+        """Return what ``repair`` would run and leave, or its error."""
+        return RequestedRepair(plan=await self._plan_repair((await self._get_job(ref)).job, data))
+
+    async def repair(self, ref: str, data: object, *, key: str | None = None) -> RequestedRepair:
+        """Store a backfill for each job with periods to repair; raises like ``start``."""
+        job, now = (await self._get_job(ref)).job, self._now()
+        keyed = IdempotencyKey.for_request(job.namespace, f"jobs.repair:{job.id}", key, data)
+        if earlier := await self._find_earlier(keyed):
+            return await self._replay_repair(earlier)
+        plan = await self._plan_repair(job, data)
+        if not plan.steps:
+            return RequestedRepair(plan=plan)
+        (await UpgradeGuard.load(self._store, now)).require([REPAIR])
+        backfills = self._build(plan.steps, now, repair=True)
+        entries = [
+            self._new_audit_entry(
+                "job.repair",
+                _audit_subject(step.job),
+                after={
+                    "backfill": backfill.id,
+                    "periods": backfill.remaining,
+                    "requested_for": job.id,
+                },
             )
-        return RequestedBackfill(backfill=stored, replayed=stored.id != backfill.id)
+            for step, backfill in zip(plan.steps, backfills, strict=True)
+        ]
+        stored = await self._add(backfills, plan.steps, keyed, entries)
+        if stored[0].id != backfills[0].id:
+            return await self._replay_repair(stored)
+        return RequestedRepair(
+            plan=plan, backfills={backfill.job_id: backfill for backfill in stored}
+        )
 
-    async def list_newest(self, ref: str) -> Sequence[Backfill]:
+    async def list_newest(self, ref: str) -> Sequence[BackfillView]:
         """List a job's newest backfills, newest first; raises ``NotFound`` for an unknown job."""
-        return await self._store.list_backfills((await self._get_job(ref)).job.id, MAX_LISTED)
+        found = await self._store.list_backfills((await self._get_job(ref)).job.id, MAX_LISTED)
+        return [await self._add_children(backfill) for backfill in found]
 
-    async def cancel(self, ref: str) -> Backfill:
+    async def cancel(self, ref: str) -> BackfillView:
         """Cancel a job's running backfill, or else give up the failed periods of earlier ones.
 
         Raises ``NotFound`` for an unknown job, and ``Conflict`` if there is nothing to cancel.
@@ -142,70 +182,160 @@ class BackfillService(AuditedService[_Store]):
             self._bus.publish(ExecutionsChanged(executions=ended))
         for one in found or await self._store.list_backfills(job.id, 1):
             if one.dismissed:
-                return one
+                return await self._add_children(one)
         raise Conflict(f"job {job.name!r} has no running backfill", code="no_backfill")
 
     async def _get_job(self, ref: str) -> JobView:
         return await self._executions.with_scope(self._scope).get_job(ref)
 
-    async def _find_earlier(self, keyed: IdempotencyKey | None) -> Backfill | None:
-        if keyed is None:
-            return None
-        stored = await self._store.find_request(keyed.namespace, keyed.operation, keyed.key)
-        if stored is None:
-            return None
-        return await self._store.get_backfill(keyed.created_ids(stored)[0])
-
-    def _build(self, plan: JobPeriods, ids: Mapping[str, str], now: Millis) -> Backfill:
-        job, selection = plan.job, plan.selection
-        backfill = Backfill(
-            id=ids[job.id],
-            job_id=job.id,
-            namespace=job.namespace,
-            job_version=0 if plan.parent_ids else job.version,  # Any pause holds a child.
-            first=selection.scheduled[0],
-            last=selection.scheduled[-1],
-            timezone=job.spec.schedule.timezone,
-            all=True,
-            upstream=tuple(ids[key] for key in plan.parent_ids),
-            for_children=True,
-            created_at=now,
-            created_by=self._scope.actor.name,
-            periods=pack_periods(selection.wanted),
-            left_out=len(selection.scheduled) - len(selection.wanted),
-            progress_at=now,
-            patience=STALL_AFTER,
-            check_at=now,
+    async def _find_earlier(self, keyed: IdempotencyKey | None) -> Sequence[Backfill]:
+        stored = keyed and await self._store.find_request(
+            keyed.namespace, keyed.operation, keyed.key
         )
-        return end_if_done(backfill, now)
+        return (
+            await self._store.get_backfills(keyed.created_ids(stored)) if keyed and stored else []
+        )
 
-    async def _plan(self, view: JobView, fields: BackfillIn) -> list[JobPeriods]:
-        own = JobPeriods(job=view.job, selection=await self._select(view, fields))
-        if not fields.get("downstream"):
-            return [own]
-        return [own, *await select_downstream(self._store, self._scope, own, self._now())]
+    async def _add(
+        self,
+        backfills: Sequence[Backfill],
+        selections: Sequence[Selection],
+        keyed: IdempotencyKey | None,
+        audit: Sequence[AuditEntry],
+    ) -> Sequence[Backfill]:
+        """Store backfills; return them, or those of a concurrent request with the same key."""
+        first, *others = backfills
+        ids: Json = [backfill.id for backfill in backfills]
+        request = None if keyed is None else keyed.to_record(ids, first.created_at)
+        stored = await self._store.add_backfill(
+            first, downstream=others, request=request, audit=audit
+        )
+        if stored.id == first.id:
+            return backfills
+        if earlier := await self._find_earlier(keyed):
+            return earlier
+        busy = next(selection.job for selection in selections if selection.job.id == stored.job_id)
+        raise Conflict(
+            f"job {busy.name!r} has a running backfill; wait for its end, or cancel it",
+            code="backfill_running",
+        )
 
-    async def _select(self, view: JobView, fields: BackfillIn) -> Selection:
+    async def _with_jobs(self, backfills: Sequence[Backfill]) -> list[tuple[Job, Backfill]]:
+        jobs = await self._store.get_jobs([backfill.job_id for backfill in backfills])
+        pairs = ((jobs.get(backfill.job_id), backfill) for backfill in backfills)
+        return [(job, backfill) for job, backfill in pairs if job and self._scope.can_see(job)]
+
+    async def _add_children(self, backfill: Backfill) -> BackfillView:
+        if not backfill.downstream_ids:
+            return BackfillView(backfill=backfill)
+        children = await self._store.get_backfills(backfill.downstream_ids)
+        return BackfillView(backfill=backfill, children=await self._with_jobs(children))
+
+    async def _replay_repair(self, backfills: Sequence[Backfill]) -> RequestedRepair:
+        pairs = await self._with_jobs(backfills)
+        steps = [Selection(job=job, scheduled=(), wanted=()) for job, _ in pairs]
+        return RequestedRepair(
+            plan=RepairPlan(steps=steps, leftovers=()),
+            backfills={job.id: backfill for job, backfill in pairs},
+            replayed=True,
+        )
+
+    def _build(
+        self,
+        selections: Sequence[Selection],
+        now: Millis,
+        *,
+        repeat: bool = False,
+        repair: bool = False,
+    ) -> list[Backfill]:
+        """Build the backfills of jobs that are given parents first. Any pause holds them."""
+        ids = {selection.job.id: self._new_id() for selection in selections}
+        backfills = []
+        for selection in selections:
+            job, followers = selection.job, _list_followers(selection, selections)
+            keys = [period.key for period in selection.wanted]
+            # A backfill with parameters has one variant for all periods; a repair has any.
+            others = [key for key in keys if not key.is_regular] if repair else []
+            backfill = Backfill(
+                id=ids[job.id],
+                job_id=job.id,
+                namespace=job.namespace,
+                job_version=0,
+                first=selection.scheduled[0],
+                last=selection.scheduled[-1],
+                timezone=job.spec.schedule.timezone,
+                all=repeat,
+                repair=repair,
+                upstream=tuple(ids[job_id] for job_id in selection.parent_ids),
+                downstream=tuple(follower.name for follower in followers),
+                downstream_ids=tuple(ids[follower.id] for follower in followers),
+                for_children=True,
+                created_at=now,
+                created_by=self._scope.actor.name,
+                periods=pack_times(key.time for key in keys if key.is_regular or not others),
+                others=tuple(others),
+                left_out=len(selection.scheduled) - len(keys),
+                progress_at=now,
+                patience=STALL_AFTER,
+                check_at=now,
+            )
+            backfills.append(end_if_done(backfill, now))
+        return backfills
+
+    async def _plan(self, view: JobView, fields: BackfillIn) -> list[Selection]:
         job, schedule, now = view.job, view.job.spec.schedule, self._now()
-        reject_retired(job)
-        if job.status is JobStatus.CANCELLED:
-            raise Conflict(f"job {job.name!r} is cancelled and no longer runs", code="wrong_status")
+        _require_runnable(job)
         if schedule.is_on_demand:
             raise InvalidInput.of("from", "the job has no schedule, so it has no periods", "empty")
         since, until = read_range(fields["from"], fields.get("to"), schedule.timezone, now)
         if view.next_fire_at is not None:
             until = min(until, view.next_fire_at - 1)  # The schedule will still run the others.
         scheduled = list_scheduled_times(schedule, since, until)
-        history = await self._store.get_period_history(job.id, since, until)
-        complete_since = await self._store.successes_complete_since(job.id)  # Second: it grows.
-        return select_periods(
-            job.spec,
-            scheduled,
-            history,
-            repeat=bool(fields.get("all")),
-            known_from=complete_since if job.created_at < complete_since else 0,
-            params=_read_params(job, fields),
+        variant, repeat = (
+            params_variant(job.spec, _read_params(job, fields)),
+            bool(fields.get("all")),
         )
+
+        def select(reader: PeriodReader) -> list[Selection]:
+            own = select_periods(reader, job, scheduled, variant=variant, repeat=repeat)
+            if not fields.get("downstream"):
+                return [own]
+            return [own, *select_downstream(reader, own, repeat=repeat or bool(variant))]
+
+        selections = await self._store.read_periods(select, now=now)
+        self._require_visible(selection.job for selection in selections)
+        return selections
+
+    async def _plan_repair(self, job: Job, data: object) -> RepairPlan:
+        fields, now = validate_input(RepairIn, data), self._now()
+        _require_runnable(job)
+        first, last = read_range(
+            fields.get("from"), fields.get("to"), job.spec.schedule.timezone, now
+        )
+        plan = await self._store.read_periods(
+            lambda reader: plan_repair(reader, job, first, last, accepts_params), now=now
+        )
+        self._require_visible(item.job for items in (plan.steps, plan.leftovers) for item in items)
+        return plan
+
+    def _require_visible(self, jobs: Iterable[Job]) -> None:
+        if not all(map(self._scope.can_see, jobs)):
+            raise Forbidden("a job in this chain has none of the tags that this key is limited to")
+
+
+def _list_followers(leader: Selection, selections: Sequence[Selection]) -> list[Job]:
+    """Return the jobs whose backfills follow one job's, directly or not."""
+    found = {leader.job.id: leader.job}
+    for selection in selections:
+        if not found.keys().isdisjoint(selection.parent_ids):
+            found[selection.job.id] = selection.job
+    return list(found.values())[1:]
+
+
+def _require_runnable(job: Job) -> None:
+    reject_retired(job)
+    if job.status is JobStatus.CANCELLED:
+        raise Conflict(f"job {job.name!r} is cancelled and no longer runs", code="wrong_status")
 
 
 def _read_params(job: Job, fields: BackfillIn) -> dict[str, str]:

@@ -5,7 +5,7 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.instant import SECOND, Millis, parse_instant
+from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis, parse_instant
 from tocsin.domain.schedule.zones import zone_offsets
 
 FORMS = "a date (2026-12-01), a local time (2026-12-01T08:30) or an RFC 3339 instant"
@@ -35,6 +35,15 @@ def read_local_time(text: str, field: str, timezone: str) -> LocalTime:
         return LocalTime(min(instants), max(instants))
     except (ValueError, OverflowError):
         raise InvalidInput.of(field, f"{text!r} is invalid: expected {FORMS}") from None
+
+
+def read_local_range(start: str | None, end: str | None, timezone: str) -> tuple[Millis, Millis]:
+    """Return the instants of ``from`` and ``to``; raises ``InvalidInput`` if invalid."""
+    first = 0 if start is None else read_local_time(start, "from", timezone).first
+    last = MAX_INSTANT if end is None else read_local_time(end, "to", timezone).last
+    if last < first:
+        raise InvalidInput.of("to", f"{end!r} is before the start of the range, {start!r}")
+    return first, last
 
 
 def _to_instant(moment: datetime) -> Millis:

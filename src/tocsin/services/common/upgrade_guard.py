@@ -21,6 +21,10 @@ class UpgradeGuard:
         own, nodes = current_format(), await store.nodes()
         return cls([node for node in nodes if node.lease_until >= now and node.format < own])
 
+    def allows(self, feature: Feature) -> bool:
+        """Whether every running node has a feature."""
+        return all(node.format >= feature.format for node in self.older_nodes)
+
     def require(self, features: Sequence[Feature]) -> None:
         """Raise ``InvalidInput`` if a running node lacks one of the features."""
         problems = [

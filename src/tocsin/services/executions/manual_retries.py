@@ -1,6 +1,5 @@
 """Manual retries: of one execution, or of the failures in a time range."""
 
-from collections.abc import Callable
 from dataclasses import replace
 from typing import Annotated, Required
 
@@ -9,10 +8,10 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
-from tocsin.domain.executions.manual_retry_periods import is_range_lost
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.repeats import find_duplicate_run, is_range_lost
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.instants import read_instant
@@ -70,18 +69,16 @@ class RetryService(ScopedService):
         executions: ExecutionService,
         jobs: JobService,
         scheduler: RetryScheduler,
-        now: Callable[[], Millis],
     ) -> None:
         self._store = store
         self._executions = executions
         self._jobs = jobs
         self._scheduler = scheduler
-        self._now = now
 
     async def retry(self, data: object) -> BulkRetryResult:
         """Retry the failed executions that match a filter, oldest first; a dry run only counts.
 
-        Runs with a successful or unfinished retry are skipped, so repeating a request is safe.
+        Periods that are done or in progress are left out, so repeating a request is safe.
         Raises ``InvalidInput`` for an invalid filter, and ``NotFound`` for an unknown job.
         """
         fields = validate_input(RetriesIn, data)
@@ -117,14 +114,14 @@ class RetryService(ScopedService):
                 f"that job {job.name!r} no longer has; restore that schedule, or trigger the job",
                 code="schedule_changed",
             )
-        read_at = self._now()
-        periods = await executions.find_periods([(before, job)])
-        covering = [one.covered_by for one in periods if one.covered_by is not None]
-        wanted = [one for one in periods if one.covered_by is None]
+        periods = await executions.find_repeats([before], {job.id: job})
+        duplicates = [find_duplicate_run(*repeat) for repeat in periods]
+        covering = list(filter(None, duplicates))
+        wanted = [repeat for repeat, run in zip(periods, duplicates, strict=True) if run is None]
         if wanted and (len(periods) == 1 or not is_runnable(job)):
-            return await executions.retry_period(wanted[0], read_at=read_at, keyed=keyed), None
+            return await executions.retry_period(wanted[0], named=True, keyed=keyed), None
         result, added = await self._scheduler.with_scope(self._scope).schedule(
-            RetrySelection(periods=wanted, jobs={job.id: job}, read_at=read_at),
+            RetrySelection(periods=wanted, jobs={job.id: job}, named=True),
             interval=DEFAULT_INTERVAL,
             keyed=keyed,
         )

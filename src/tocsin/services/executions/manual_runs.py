@@ -8,6 +8,8 @@ from tocsin.domain.executions.run_context import NO_CONTEXT, RunContext, update_
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.jobs.model import Job, Json
 from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.periods.identity import params_variant
+from tocsin.domain.periods.repeats import Repeat, repeat_context
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.jobs.parameters import read_values
 
@@ -36,7 +38,11 @@ def manual_execution(
         lane=job.spec.lane,
         exact=job.spec.claim_when_due,
         input=body,
-        context=RunContext(params=dict(params)) if params else None,
+        context=update_context(
+            None,
+            params=dict(params or {}) or None,
+            partial=bool(params and params_variant(job.spec, params)),
+        ),
     )
 
 
@@ -50,21 +56,27 @@ def describe_trigger(execution: Execution) -> Json:
     return details
 
 
-def retry_context(before: Execution, job: Job) -> RunContext | None:
-    """Return an execution's parameters and window; raises ``Conflict`` if the job rejects them."""
-    context, declared = before.context or NO_CONTEXT, job.spec.params
+def accepts_params(job: Job, run: Execution) -> bool:
+    """Whether a job still accepts the parameters of one of its runs."""
     try:
-        params = read_values(declared, with_defaults(declared, context.params))
+        _read_params(job, run)
+    except Conflict:
+        return False
+    return True
+
+
+def retry_context(repeat: Repeat, job: Job) -> RunContext | None:
+    """Return what a retry keeps; raises ``Conflict`` if the job rejects its parameters."""
+    params = _read_params(job, repeat.execution)
+    return update_context(repeat_context(*repeat), params=params or None)
+
+
+def _read_params(job: Job, run: Execution) -> dict[str, str]:
+    declared = job.spec.params
+    try:
+        return read_values(declared, with_defaults(declared, (run.context or NO_CONTEXT).params))
     except InvalidInput as error:
         raise Conflict(
-            f"the job has changed since execution {before.id}: {error}; trigger it instead",
+            f"the job has changed since execution {run.id}: {error}; trigger it instead",
             code="params_changed",
         ) from None
-    had_defaults = bool(params) and before.trigger is TriggerKind.SCHEDULE
-    return update_context(
-        None,
-        params=params or None,
-        since=context.since,
-        nominal_time=context.nominal_time,
-        for_children=context.for_children or had_defaults,
-    )

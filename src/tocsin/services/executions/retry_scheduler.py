@@ -3,15 +3,14 @@
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import groupby
-from operator import attrgetter
 
 from tocsin.domain.claims.misfire_and_overlap import LiveCounts, queue_on_overlap
+from tocsin.domain.dependencies.graph import find_depths
 from tocsin.domain.errors import Conflict, NotFound
-from tocsin.domain.executions.manual_retry_periods import Period, is_range_lost
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
+from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming
@@ -50,10 +49,10 @@ class BulkRetryResult:
 class RetrySelection:
     """The periods that a bulk retry has selected, oldest first."""
 
-    periods: Sequence[Period]
+    periods: Sequence[Repeat]
     jobs: Mapping[str, Job]
-    read_at: Millis
-    """An instant before their earlier retries were read."""
+    named: bool = False
+    """Whether the user has named their execution, so that they ignore parents."""
     more: bool = False
     unknown: int = 0
     """Further periods, whose fire times are no longer known."""
@@ -77,18 +76,16 @@ class RetryScheduler(ScopedService):
         more: bool = False,
         latest_only: bool = False,
     ) -> RetrySelection:
-        """Select the periods of finished executions that no other retry covers."""
-        read_at = self._now()
-        periods = await self._executions.find_periods([(one, jobs[one.job_id]) for one in finished])
+        """Select the periods of finished executions that are neither done nor in progress."""
+        periods = await self._executions.find_repeats(finished, jobs)
         lost = [one for one in finished if is_range_lost(one, jobs[one.job_id])]
         if latest_only:
             latest = {one.execution.job_id: one for one in periods}
             periods, lost = [one for one in periods if one is latest[one.execution.job_id]], []
-        periods = [one for one in periods if one.covered_by is None]
+        periods = select_undone(periods)
         return RetrySelection(
             periods=periods[:MAX_RETRIED],
             jobs=jobs,
-            read_at=read_at,
             more=more or len(periods) > MAX_RETRIED,
             unknown=sum(one.skipped_count or 0 for one in lost),
         )
@@ -119,17 +116,22 @@ class RetryScheduler(ScopedService):
         )
         if dry_run:
             return result, ()
+        # Parents go first, or their children would count as blocked for a moment.
+        depths = find_depths([jobs[job_id] for job_id in set(job_ids)])
         if interval is None:
-            added = await self._start_at_once(fitting, selection.read_at)
+            added = await self._start_at_once(fitting, depths)
         else:
-            added = await self._start_in_order(fitting, selection.read_at, interval, keyed)
+            fitting.sort(
+                key=lambda repeat: (repeat.period.key.time, depths[repeat.execution.job_id])
+            )
+            added = await self._start_in_order(fitting, interval, keyed, named=selection.named)
         found -= sum(one.replayed for one in added)  # A concurrent request has retried these.
         started = sum(one.execution.live and not one.replayed for one in added)
         return replace(result, found=found, started=started, left_out=found - started), added
 
     async def _limit_to_queue_space(
-        self, found: Sequence[Period], jobs: Mapping[str, Job]
-    ) -> list[Period]:
+        self, found: Sequence[Repeat], jobs: Mapping[str, Job]
+    ) -> list[Repeat]:
         """Drop the retries for which a job that runs one execution at a time has no queue space."""
         unfinished: dict[str, LiveCounts] = {}
         fitting = []
@@ -164,10 +166,11 @@ class RetryScheduler(ScopedService):
 
     async def _start_in_order(
         self,
-        periods: Iterable[Period],
-        read_at: Millis,
+        periods: Iterable[Repeat],
         interval: Millis,
         keyed: IdempotencyKey | None = None,
+        *,
+        named: bool = False,
     ) -> list[RequestedExecution]:
         executions = self._executions.with_scope(self._scope)
         added = []
@@ -178,26 +181,31 @@ class RetryScheduler(ScopedService):
             due = max(due, self._now())
             slot = RetryTiming(fire_time=fire_time, due=due)
             try:
-                one = await executions.retry_period(period, read_at=read_at, keyed=keyed, slot=slot)
+                one = await executions.retry_period(period, named=named, keyed=keyed, slot=slot)
             except (NotFound, Conflict):
                 continue  # Its job was deleted or cancelled meanwhile.
             keyed = None
             added.append(one)
-            if one.execution.live:
+            if one.execution.live and not one.replayed:
                 due += interval
         return added
 
     async def _start_at_once(
-        self, periods: Sequence[Period], read_at: Millis
+        self, periods: Sequence[Repeat], depths: Mapping[str, int]
     ) -> list[RequestedExecution]:
         """Retry the periods, keeping the order of those that belong to the same job."""
         slots = asyncio.Semaphore(CONCURRENCY)
 
-        async def run(some: Sequence[Period]) -> list[RequestedExecution]:
+        async def run(some: Sequence[Repeat]) -> list[RequestedExecution]:
             async with slots:
-                return await self._start_in_order(some, read_at, 0)
+                return await self._start_in_order(some, 0)
 
-        job_id = attrgetter("execution.job_id")
-        by_job = groupby(sorted(periods, key=job_id), key=job_id)
-        done = await asyncio.gather(*(run(list(some)) for _, some in by_job))
-        return [one for some in done for one in some]
+        levels: dict[int, dict[str, list[Repeat]]] = {}
+        for repeat in periods:
+            job_id = repeat.execution.job_id
+            levels.setdefault(depths[job_id], {}).setdefault(job_id, []).append(repeat)
+        added: list[RequestedExecution] = []
+        for _, by_job in sorted(levels.items()):
+            for started in await asyncio.gather(*map(run, by_job.values())):
+                added += started
+        return added

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
@@ -13,8 +14,8 @@ from tocsin.domain.claims.misfire_and_overlap import (
 )
 from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.deferred.attempts import DeferredAttempt
+from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound
-from tocsin.domain.executions.manual_retry_periods import Period, find_periods
 from tocsin.domain.executions.model import (
     Execution,
     Reason,
@@ -23,10 +24,18 @@ from tocsin.domain.executions.model import (
 )
 from tocsin.domain.executions.output import OutputChunk
 from tocsin.domain.executions.run_context import with_nominal_time
-from tocsin.domain.formats import PAST_TRIGGER
-from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.formats import PAST_TRIGGER, SUPERSESSION
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.parents import needs_parents
+from tocsin.domain.periods.repeats import (
+    Repeat,
+    find_covering_run,
+    find_duplicate_run,
+    find_repeats,
+)
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey
@@ -50,23 +59,28 @@ from tocsin.store.port import (
     JobView,
     NodeReader,
     Page,
+    PeriodStore,
     PoolStore,
 )
-from tocsin.store.port.executions import KnownRetries
+from tocsin.store.port.executions import NamedPeriod
 from tocsin.store.port.pools import PoolWait
 
 LIVE_SHOWN = 100
 """Live executions that the status of a job shows at most."""
-
-CLOCK_MARGIN: Millis = MINUTE
-"""Covers a slow transaction or another node's clock in the search for earlier retries."""
 
 OUTPUT_PAGE = 32
 """Chunks of output in one response."""
 
 
 class _Store(
-    AuditStore, DeferredStore, ExecutionStore, JobStore, NodeReader, PoolStore, Protocol
+    AuditStore,
+    DeferredStore,
+    ExecutionStore,
+    JobStore,
+    NodeReader,
+    PeriodStore,
+    PoolStore,
+    Protocol,
 ): ...
 
 
@@ -224,22 +238,26 @@ class ExecutionService(AuditedService[_Store]):
         )
         salt = self._new_id() if key is None else key
         execution = manual_execution(job, TriggerKind.MANUAL, salt, now, body, params=params)
+        named = None
         if (text := request.get("fire_time")) is not None:
             past = read_past_time(text, job.spec.schedule, now)
-            (await UpgradeGuard.load(self._store, now)).require([PAST_TRIGGER])
+            guard = await UpgradeGuard.load(self._store, now)
+            guard.require([PAST_TRIGGER])
             context = with_nominal_time(execution.context, job.spec.schedule, past)
             execution = replace(execution, original_fire_time=past, context=context)
+            if not execution.is_custom:
+                named = NamedPeriod(key=PeriodKey(past), supersede_as=_superseded(guard))
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
-        return await self._store_execution(execution, keyed, now, entry)
+        return await self._store_execution(execution, keyed, now, entry, named)
 
-    async def find_periods(self, finished: Sequence[tuple[Execution, Job]]) -> list[Period]:
-        """Return the periods of finished executions with their earlier retries, oldest first."""
-        since: dict[str, Millis] = {}
-        for one, job in finished:
-            first = one.logical_time - CLOCK_MARGIN
-            since[job.id] = max(0, min(first, since.get(job.id, first)))
-        return find_periods(finished, await self._store.list_retries(since))
+    async def find_repeats(
+        self, finished: Sequence[Execution], jobs: Mapping[str, Job]
+    ) -> list[Repeat]:
+        """Return the periods of finished executions, oldest first."""
+        return await self._store.read_periods(
+            lambda reader: find_repeats(reader, finished, jobs), now=self._now()
+        )
 
     async def prepare_retry(self, ref: str) -> tuple[Execution, Job]:
         """Return a finished execution and its job.
@@ -257,18 +275,20 @@ class ExecutionService(AuditedService[_Store]):
 
     async def retry_period(
         self,
-        period: Period,
+        repeat: Repeat,
         *,
-        read_at: Millis,
+        named: bool,
         keyed: IdempotencyKey | None = None,
         slot: RetryTiming | None = None,
     ) -> RequestedExecution:
         """Run a period again with the same input, now or in a ``slot``.
 
-        If another retry was added since ``period`` was read, that one is returned as replayed.
-        Raises the errors of ``prepare_retry``, and ``Conflict`` if the job is cancelled.
+        The run waits for the job's parents, unless the user has ``named`` its execution. If another
+        run makes it needless, that one is returned as replayed. Raises the errors of
+        ``prepare_retry``, and ``Conflict`` if the job is cancelled.
         """
-        before, job = await self.prepare_retry(period.execution.id)
+        before, job = await self.prepare_retry(repeat.execution.id)
+        period = repeat.period
         now = self._now()
         slot = slot or RetryTiming(fire_time=now, due=now)
         execution = replace(
@@ -276,14 +296,23 @@ class ExecutionService(AuditedService[_Store]):
             due=slot.due,
             available_at=slot.due,
             retry_of=before.id,
-            original_fire_time=period.fire_time,
-            context=retry_context(before, job),
+            original_fire_time=period.key.time,
+            context=retry_context(Repeat(before, period), job),
         )
+        if named:
+            check = NamedPeriod(
+                key=period.key,
+                find_duplicate=partial(find_duplicate_run, before),
+                supersede_as=_superseded(await UpgradeGuard.load(self._store, now)),
+            )
+        else:
+            check = NamedPeriod(key=period.key, find_duplicate=find_covering_run)
+            if needs_parents(job, period):
+                execution = await_parents(execution, now, period.needs)
         entry = self._audit_entry(
             "execution.retry", before, {"state": before.state}, {"execution": execution.id}
         )
-        known = KnownRetries(executions=period.executions, since=read_at - CLOCK_MARGIN)
-        return await self._store_execution(execution, keyed, now, entry, known)
+        return await self._store_execution(execution, keyed, now, entry, check)
 
     async def cancel(self, ref: str, *, force: bool = False) -> Execution:
         """Cancel an execution; idempotent.
@@ -328,13 +357,13 @@ class ExecutionService(AuditedService[_Store]):
         keyed: IdempotencyKey | None,
         now: Millis,
         entry: AuditEntry,
-        known: KnownRetries | None = None,
+        period: NamedPeriod | None,
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
-        admit = _decide_overlap if known is None else _queue_on_overlap
+        admit = partial(_admit, execution)
         try:
             added = await self._store.add_execution(
-                execution, admit=admit, now=now, known=known, request=request, audit=[entry]
+                execution, admit=admit, now=now, period=period, request=request, audit=[entry]
             )
         except Conflict as error:
             if error.code == "wrong_status":
@@ -368,15 +397,18 @@ class ExecutionService(AuditedService[_Store]):
         return view
 
 
-def _decide_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
+def _admit(execution: Execution, job: Job, live: LiveCounts) -> OverlapDecision:
     reject_retired(job)
-    return admit_trigger(job.spec, live)
-
-
-def _queue_on_overlap(job: Job, live: LiveCounts) -> OverlapDecision:
-    reject_retired(job)
+    if execution.awaits_parents:
+        return OverlapDecision(state=execution.state, reason=execution.reason)
+    if execution.trigger is not TriggerKind.RETRY:
+        return admit_trigger(job.spec, live)
     scheduled = not job.spec.schedule.is_on_demand
     return queue_on_overlap(job.spec.execution_overlap, live, scheduled=scheduled)
+
+
+def _superseded(guard: UpgradeGuard) -> Reason:
+    return Reason.SUPERSEDED if guard.allows(SUPERSESSION) else Reason.CHANGED
 
 
 def _read_body(body: Json, target: Target) -> Json:

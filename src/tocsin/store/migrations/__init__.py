@@ -13,6 +13,7 @@ from sqlalchemy import Connection, inspect, text
 
 from tocsin.domain.doctor_findings import Finding
 from tocsin.domain.errors import SchemaMismatch
+from tocsin.domain.formats import current_format
 from tocsin.store.migrations import legacy
 from tocsin.store.sql.nodes.formats import has_node_before
 
@@ -47,14 +48,15 @@ REVISIONS = (
     "0029",
     "0030",
     "0031",
+    "0032",
 )
 """All revision ids, oldest first."""
 
 HEAD = REVISIONS[-1]
 
-_FORMAT_MARKS = {("0030", "0031"): 5}
-"""Steps that change no table, with the format that they mark. As the last step, one waits until
-no node has an older format, because such a node could not restart after it."""
+_SUFFICIENT = REVISIONS[REVISIONS.index("0030") :]
+"""The revisions on which this program works: later ones change no table. They wait until no node
+has an older format, because such a node could not restart after them."""
 
 NO_TABLES = "has no tables yet"
 """Part of the error about a database that is new, not outdated."""
@@ -85,7 +87,7 @@ def is_due(conn: Connection) -> bool:
 
 def has_newest_tables(revision: str | None) -> bool:
     """Return whether a revision has the same tables as the newest."""
-    return revision == HEAD or (revision, HEAD) in _FORMAT_MARKS
+    return revision in _SUFFICIENT
 
 
 def refuse_if_new(conn: Connection, findings: Sequence[Finding]) -> None:
@@ -119,14 +121,13 @@ def upgrade(
     revision = current_revision(conn)
     if revision is not None:
         _reject_newer_schema(revision, name)
-    if marked := _FORMAT_MARKS.get((revision or "", HEAD)):
-        if not replicated and has_node_before(conn, marked):
-            return False
-        conn.exec_driver_sql(f"UPDATE {VERSION_TABLE} SET version_num = '{HEAD}'")  # noqa: S608  # constants
-    elif revision not in {None, HEAD} and one_step:
+    is_last_steps = revision != HEAD and has_newest_tables(revision)
+    if is_last_steps and not replicated and has_node_before(conn, current_format()):
+        return False
+    if revision not in {None, HEAD} and one_step:
         _run_migrations(conn, revision, "+1")
         return True
-    elif revision != HEAD:
+    if revision != HEAD:
         _run_migrations(conn, revision, "head")
     # Older nodes may restart during a rolling upgrade, but not after it, when data may be newer.
     if legacy.is_behind(conn, HEAD) and not legacy.has_readers(conn):

@@ -58,6 +58,7 @@ from tocsin.store.port.monitors import MonitorDefinitionStore, MonitorStore
 from tocsin.store.port.nodes import Node, NodeReader, NodeStore, Rescuer
 from tocsin.store.port.outbox import OutboxStore
 from tocsin.store.port.page import Cursor, Page
+from tocsin.store.port.periods import PeriodStore
 from tocsin.store.port.pools import PoolStore
 from tocsin.store.port.reliability import ReliabilityStore
 from tocsin.store.port.runners import RunnerDeletionStore, RunnerReader, RunnerStore
@@ -109,6 +110,7 @@ __all__ = [
     "NodeStore",
     "OutboxStore",
     "Page",
+    "PeriodStore",
     "Planner",
     "PoolStore",
     "RecordResult",
@@ -136,6 +138,7 @@ class Store(
     ExecutionStore,
     HookStore,
     BackfillStore,
+    PeriodStore,
     ClaimStore,
     DeferredStore,
     DependencyStore,

@@ -9,6 +9,8 @@ from tocsin.domain.claims.misfire_and_overlap import LiveCounts, OverlapDecision
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.state import Period
 from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.port.page import Cursor, Page
 
@@ -65,13 +67,14 @@ class BucketSample:
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
-class KnownRetries:
-    """What a caller had read about a period when it decided to retry it."""
+class NamedPeriod:
+    """The period for which a user requests a run, and what to do about its other runs."""
 
-    executions: frozenset[str]
-    """The ids of the period's first execution and of its retries."""
-    since: Millis
-    """A retry that the caller has not seen has no earlier fire time than this."""
+    key: PeriodKey
+    find_duplicate: Callable[[Period], Execution | None] = lambda _: None
+    """Returns the run, if any, because of which the period needs no new one."""
+    supersede_as: Reason | None = None
+    """If set, an admitted run ends the period's waiting or unplanned run with this reason."""
 
 
 class CancellationStore(Protocol):
@@ -110,7 +113,7 @@ class ExecutionStore(CancellationStore, Protocol):
         *,
         admit: AdmissionCheck,
         now: Millis,
-        known: KnownRetries | None = None,
+        period: NamedPeriod | None = None,
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
         rebuild: Rebuild | None = None,
@@ -121,13 +124,15 @@ class ExecutionStore(CancellationStore, Protocol):
         state, reason and ``queued`` flag, and whether to cancel (replace) those executions. A
         skipped execution finishes at ``now``. It is queued behind a replaced, deferred execution,
         and behind manual retries, which are not replaced. If ``admit`` raises, nothing is stored.
+        An execution that ``awaits_parents`` meets the policy only when they release it.
 
         With ``rebuild``, the execution sorts after the job's earlier triggers: if one has the same
         fire time, or one up to a minute later, ``rebuild`` gets the millisecond after the last.
 
-        Returns the stored and the replaced executions. A reused idempotency key returns the stored
-        request. A reused id returns the existing execution and changes nothing, and so does a retry
-        of the same period that is not among the ``known`` ones. Raises ``NotFound`` if the job is
+        Returns the stored execution and those that it ended. A reused idempotency key returns the
+        stored request. A reused id returns the existing execution and changes nothing, and so does
+        a duplicate in its ``period``, which is read under the job's lock.
+        Raises ``NotFound`` if the job is
         missing or deleted, and ``Conflict`` if it is cancelled.
         """
 
@@ -136,9 +141,6 @@ class ExecutionStore(CancellationStore, Protocol):
 
     async def list_executions(self, query: ExecutionQuery) -> Page[Execution]:
         """Return a page of executions with their attempts; the cursor is ``(id,)``."""
-
-    async def list_retries(self, since: Mapping[str, Millis]) -> Sequence[Execution]:
-        """Return each job's retries and backfill runs from a fire time on, without bodies."""
 
     async def jobs_with_executions(
         self, job_ids: Sequence[str], *, since: Millis, until: Millis, state: State | None = None

@@ -27,6 +27,7 @@ from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.maintenance.store import SqlMaintenance
 from tocsin.store.sql.monitors.store import SqlMonitors
 from tocsin.store.sql.nodes.store import SqlNodes
+from tocsin.store.sql.periods.store import SqlPeriods
 from tocsin.store.sql.pools.store import SqlPools
 from tocsin.store.sql.reliability.store import SqlReliability
 from tocsin.store.sql.resources.documents import SqlDocuments
@@ -50,6 +51,7 @@ class SqlStore(
     SqlExecutions,
     SqlHooks,
     SqlBackfills,
+    SqlPeriods,
     SqlClaims,
     SqlDeferred,
     SqlNodes,

@@ -5,13 +5,17 @@ from collections.abc import Sequence
 
 from sqlalchemy import Connection, bindparam, select, text
 
-from tocsin.domain.backfills.model import Backfill, apply_result
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.backfills.model import Backfill, apply_result, clear_failures
+from tocsin.domain.executions.model import Execution, Reason, State
+from tocsin.domain.executions.since_windows import window_includes
+from tocsin.domain.periods.state import PeriodState
 from tocsin.store.sql.backfills.tables import OPEN, backfills
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.monitors.rows import StructCodec
+from tocsin.store.sql.periods.reader import read_periods_in
 
 BACKFILL = StructCodec(Backfill)
 
@@ -49,15 +53,34 @@ def write_backfills(conn: Connection, changed: Sequence[Backfill]) -> None:
     upsert_rows(conn, backfills, rows)
 
 
-def record_backfill_results(tx: Transaction, reruns: Sequence[Execution]) -> None:
-    """Apply finished executions that have an ``original_fire_time`` to their jobs' backfills."""
+def record_backfill_results(tx: Transaction, runs: Sequence[Execution]) -> None:
+    """Apply finished executions to the backfills that started them, or whose failures they mend."""
     by_job = defaultdict(list)
-    for run in reruns:
+    for run in runs:
         by_job[run.job_id].append(run)
     for before in lock_open_backfills(tx.conn, list(by_job)):
-        after = before
+        after = _clear_done_failures(tx, before, by_job[before.job_id])
         for run in by_job[before.job_id]:
-            after = apply_result(after, run)
+            if run.id == after.execution_id:
+                after = apply_result(after, run)
         if after != before:
             write_backfills(tx.conn, [after])
             tx.alerts.wake = True
+
+
+def _clear_done_failures(
+    tx: Transaction, backfill: Backfill, runs: Sequence[Execution]
+) -> Backfill:
+    ends = [run for run in runs if run.state is State.SUCCEEDED or run.reason is Reason.NOT_NEEDED]
+    keys = [
+        failure.key
+        for failure in backfill.failures
+        for run in ends
+        if run.logical_time == failure.fire_time or window_includes(run, failure.fire_time)
+    ]
+    jobs = load_jobs_by_id(tx.conn, tx.statements, tx.cache, [backfill.job_id] if keys else ())
+    for job in jobs.values():
+        periods = read_periods_in(tx, ends[0].finished_at or 0).load_periods(job, keys)
+        settled = {PeriodState.DONE, PeriodState.WAIVED}
+        return clear_failures(backfill, [key for key in keys if periods[key].state in settled])
+    return backfill

@@ -131,7 +131,7 @@ class ClaimTransaction:
         if admission is not None and admission.wake_at is not None:
             due = due._replace(exact=min(admission.wake_at, due.exact or admission.wake_at))
         return ClaimResult(
-            claims=bind_claims(self._conn, claims),
+            claims=bind_claims(self._tx, claims, now),
             closed=ended,
             completed=self._completed,
             more=self._more,

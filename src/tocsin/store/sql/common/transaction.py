@@ -5,6 +5,7 @@ A function that takes a ``Transaction`` may cause alerts or affect other jobs. O
 """
 
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from sqlalchemy import Connection
 
@@ -15,6 +16,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.identity import PeriodKey
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.jobs.cache import JobCache
 
@@ -60,6 +62,14 @@ class AlertWork:
     """Whether the engine has something to send, review or pause after the commit."""
 
 
+class Inheritance(NamedTuple):
+    """A success of a parent without a schedule, which starts a run of each of its followers."""
+
+    parent_id: str
+    key: PeriodKey
+    origin: str
+
+
 @dataclass(slots=True)
 class DependencyWork:
     """The changes of one transaction that links, results and waits must follow."""
@@ -67,8 +77,11 @@ class DependencyWork:
     now: Millis = 0
     new_runs: list[Execution] = field(default_factory=list)
     results: list[ParentResult] = field(default_factory=list)
-    unscheduled_successes: list[ParentResult] = field(default_factory=list)
-    """The results of parents without a schedule, each of which starts a run of their followers."""
+    reopened: list[ParentResult] = field(default_factory=list)
+    """The periods whose repeat has failed."""
+    changed: dict[str, tuple[Millis, Millis]] = field(default_factory=dict)
+    """By parent, the first and last time of the periods whose state may have changed."""
+    inherited: list[Inheritance] = field(default_factory=list)
     children: dict[str, Job] = field(default_factory=dict)
     """The jobs whose ``after``, ``wait`` or schedule may have changed, by id."""
     edited: dict[str, Job | Monitor] = field(default_factory=dict)
@@ -81,6 +94,11 @@ class DependencyWork:
     """The ids of waiting executions whose check is due."""
     stale: list[str] = field(default_factory=list)
     """The ids of jobs that must follow an earlier edit of a parent."""
+
+    def mark_changed(self, parent_id: str, first: Millis, last: Millis) -> None:
+        """Have the runs checked that wait for a parent's periods in ``[first, last]``."""
+        low, high = self.changed.get(parent_id, (first, last))
+        self.changed[parent_id] = min(first, low), max(last, high)
 
 
 @dataclass(slots=True)

@@ -1,8 +1,9 @@
-"""The results of jobs and monitors that have children."""
+"""The newest results of jobs and monitors that have children. They outlive retention."""
 
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, func, literal_column, or_, select
 
 from tocsin.domain.dependencies.model import Need
@@ -13,33 +14,37 @@ from tocsin.domain.dependencies.pairing import (
     find_past_results,
     period_schedule,
 )
-from tocsin.domain.executions.model import State
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.monitors.due_times import earliest_report_time
 from tocsin.domain.monitors.model import REPORTS_KEPT, Monitor
 from tocsin.domain.monitors.state import RESULTS, ReportStatus
+from tocsin.domain.periods.reader import MonitorRecord
+from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import min_id_at_time
-from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.upsert import insert_new_rows, upsert_rows
 from tocsin.store.sql.dependencies.tables import parent_results
-from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.monitors.rows import report_from_row
 from tocsin.store.sql.monitors.tables import reports
+from tocsin.store.sql.periods.runs import load_newest_successes
 
 KEEP: Millis = 2 * DAY
 """How long results are kept for runs that are created late. The newest two always stay."""
 
-INITIAL_RESULTS = 10
-"""How many of its last successes count for a job that becomes a parent."""
-
-_result, _run = parent_results.c, executions.c
+_result = parent_results.c
 _ONE: Any = literal_column("1")
 _OF_PARENT = _result.parent_id == bindparam("of")
 _IN_RANGE = _result.period.between(bindparam("first"), bindparam("last"))
 _STORED = select(_ONE).where(_OF_PARENT, _IN_RANGE, or_(_result.succeeded, bindparam("any")))
 _STORED = _STORED.limit(_ONE)
-_STORED_AT = select(_result.at).where(_OF_PARENT, _result.period == bindparam("period"))
+_SUCCEEDED_AFTER = (
+    select(_ONE)
+    .where(_OF_PARENT, _result.succeeded, _result.at > bindparam("after"))
+    .order_by(_result.period.desc())
+    .limit(_ONE)
+)
+_RESULTS = select(_result.period, _result.succeeded).where(_OF_PARENT, _IN_RANGE)
+_FORGET = delete(parent_results).where(_OF_PARENT, _result.period == bindparam("time"))
 _previous = select(func.max(_result.period)).where(_OF_PARENT, _result.period < bindparam("newest"))
 _EXPIRE = delete(parent_results).where(
     _OF_PARENT,
@@ -47,21 +52,6 @@ _EXPIRE = delete(parent_results).where(
     _result.period < bindparam("before"),
     _result.at < bindparam("before"),
 )
-_period = func.coalesce(_run.original_fire_time, _run.fire_time)
-# `Execution.counts_for_children` in SQL.
-_COUNTS_FOR_CHILDREN = or_(
-    json_equals(_run.context, "for_children", value=True),
-    _run.input.is_(None) & ~json_equals(_run.context, "partial", value=True),
-)
-_SUCCESSES = select(_period).where(
-    _run.job_id == bindparam("of"),
-    _run.state == State.SUCCEEDED.value,
-    or_(_COUNTS_FOR_CHILDREN, bindparam("unscheduled")),
-)
-_IN_HISTORY = _SUCCESSES.where(
-    _run.id >= bindparam("first_id"), _period.between(bindparam("first"), bindparam("last"))
-).limit(_ONE)
-_LAST_SUCCESSES = _SUCCESSES.order_by(_run.id.desc()).limit(INITIAL_RESULTS)
 _REPORTS = (
     select(reports)
     .where(
@@ -74,16 +64,29 @@ _REPORTS = (
 )
 
 
-def save_results(conn: Connection, results: Sequence[ParentResult], now: Millis) -> None:
-    """Store parents' results, and delete their old ones."""
+_KEPT_REPORTS = select(func.min(reports.c.at), func.count()).where(
+    reports.c.monitor_id == bindparam("of")
+)
+
+
+def save_results(
+    conn: Connection, results: Sequence[ParentResult], reopened: Sequence[ParentResult], now: Millis
+) -> None:
+    """Store parents' results, and delete their old ones and those whose repeat has failed."""
+    if reopened:
+        conn.execute(_FORGET, [{"of": lost.parent_id, "time": lost.period} for lost in reopened])
     for succeeded, write in ((False, insert_new_rows), (True, upsert_rows)):
-        keys = {(one.parent_id, one.period) for one in results if one.succeeded is succeeded}
+        ends = {
+            (result.parent_id, result.period): result.at or now
+            for result in results
+            if result.succeeded is succeeded
+        }
         rows = [
-            {"parent_id": parent_id, "period": period, "succeeded": succeeded, "at": now}
-            for parent_id, period in sorted(keys)
+            {"parent_id": parent_id, "period": period, "succeeded": succeeded, "at": at}
+            for (parent_id, period), at in sorted(ends.items())
         ]
         write(conn, parent_results, rows)
-    newest = dict(sorted((one.parent_id, one.period) for one in results))
+    newest = dict(sorted((result.parent_id, result.period) for result in results))
     if newest:
         old = [{"of": key, "newest": at, "before": now - KEEP} for key, at in newest.items()]
         conn.execute(_EXPIRE, old)
@@ -91,56 +94,69 @@ def save_results(conn: Connection, results: Sequence[ParentResult], now: Millis)
 
 def load_earlier_results(conn: Connection, parents: Iterable[LinkedParent]) -> list[ParentResult]:
     """Return the newest results that jobs and monitors had before they became parents."""
-    found = []
+    found: list[ParentResult] = []
     for parent in parents:
         if isinstance(parent.subject, Monitor) and parent.state is not None:
-            found += find_monitor_results(parent.subject, parent.state)
-        else:
-            periods = conn.scalars(_LAST_SUCCESSES, _successes_of(parent))
-            found += [ParentResult(parent_id=parent.id, period=period) for period in periods]
+            results = find_monitor_results(parent.subject, parent.state)
+            found += (replace(result, at=result.period) for result in results)
+            continue
+        accepts_all = parent.subject is not None and period_schedule(parent.subject) is None
+        found += (
+            ParentResult(parent_id=parent.id, period=run.logical_time, at=run.finished_at)
+            for run in reversed(load_newest_successes(conn, parent.id))
+            if accepts_all or run.counts_for_children
+        )
     return found
 
 
-def _successes_of(parent: LinkedParent) -> dict[str, object]:
-    unscheduled = parent.subject is not None and period_schedule(parent.subject) is None
-    return {"of": parent.id, "unscheduled": unscheduled}
-
-
-def has_result(conn: Connection, need: Need, parent: LinkedParent) -> bool:
-    """Whether a parent has a result that meets a need.
-
-    The parent's own records count too. They have what was stored while it became a parent, and
-    the older periods that a backfill of the child asks for.
-    """
+def has_stored_result(conn: Connection, parent: LinkedParent, need: Need) -> bool:
+    """Whether a stored result, or the state of a monitor, meets a need."""
     if isinstance(parent.subject, Monitor) and parent.state is not None:
         results = find_monitor_results(parent.subject, parent.state)
-        if any(need.accepts(one.period) and (one.succeeded or need.standby) for one in results):
+        if any(need.accepts(own.period) and (own.succeeded or need.standby) for own in results):
             return True
-    for first, last in ((need.period, need.period), (need.since, MAX_INSTANT)):
-        if first is None:
-            continue
-        wanted = {"of": need.id, "first": first, "last": last}
-        if conn.scalar(_STORED, {**wanted, "any": need.standby}):
-            return True
-        in_history = {**wanted, **_successes_of(parent), "first_id": min_id_at_time(first)}
-        if parent.state is None and conn.scalar(_IN_HISTORY, in_history) is not None:
-            return True
-    return False
+    wanted = {"of": parent.id, "any": need.standby, "after": need.after}
+    return any(
+        first is not None and conn.scalar(_STORED, {**wanted, "first": first, "last": last})
+        for first, last in ((need.period, need.period), (need.since, MAX_INSTANT))
+    ) or bool(need.after and conn.scalar(_SUCCEEDED_AFTER, wanted))
 
 
-def load_result_time(conn: Connection, need: Need) -> Millis | None:
-    """Return when the newest result for a need's period was stored, unless it has expired."""
-    at: Millis | None = conn.scalar(_STORED_AT, {"of": need.id, "period": need.period})
-    return at
+class MonitorResults:
+    """Reads the results of a monitor with fixed times, and replays its reports at most once."""
 
+    def __init__(self, conn: Connection, parent: LinkedParent) -> None:
+        self._conn = conn
+        self._parent = parent
+        self._replayed: list[ParentResult] = []
+        self._replayed_from = MAX_INSTANT
+        self._complete_since = 0
 
-def has_report_in_history(conn: Connection, need: Need, parent: LinkedParent) -> bool:
-    """Whether a monitor's stored reports meet a need. Backfills ask for periods beyond ``KEEP``."""
-    monitor, period = parent.subject, need.period
-    if not (isinstance(monitor, Monitor) and period and (schedule := period_schedule(monitor))):
-        return False
-    # From the period before, whose run may end in this one.
-    first = earliest_report_time(monitor.spec, newest_at_or_before(schedule, period - 1) or period)
-    rows = conn.execute(_REPORTS, {"of": need.id, "first_id": min_id_at_time(max(0, first))}).all()
-    results = find_past_results(monitor, [report_from_row(row) for row in rows])
-    return any(need.accepts(one.period) and (one.succeeded or need.standby) for one in results)
+    def load(self, first: Millis, last: Millis, now: Millis) -> MonitorRecord:
+        """Implement ``PeriodReader.load_monitor_record``."""
+        monitor, state = self._parent.subject, self._parent.state
+        if not (isinstance(monitor, Monitor) and state and (schedule := period_schedule(monitor))):
+            return MonitorRecord({}, 0)
+        rows = self._conn.execute(_RESULTS, {"of": monitor.id, "first": first, "last": last})
+        found = {row.period: bool(row.succeeded) for row in rows}
+        results = find_monitor_results(monitor, state)
+        # The state and the stored results know all about the newest period.
+        if (first < last or not found.get(first)) and (schedule.next_after(first) or now) < now:
+            results += self._replay(monitor, schedule, first)
+        for result in results:
+            found[result.period] = result.succeeded or found.get(result.period, False)
+        return MonitorRecord(found, self._complete_since)
+
+    def _replay(self, monitor: Monitor, schedule: Schedule, period: Millis) -> list[ParentResult]:
+        if period < self._replayed_from:
+            # From the period before, whose run may end in this one.
+            previous = newest_at_or_before(schedule, period - 1) or period
+            first_id = min_id_at_time(earliest_report_time(monitor.spec, previous))
+            rows = self._conn.execute(_REPORTS, {"of": monitor.id, "first_id": first_id}).all()
+            self._replayed = list(find_past_results(monitor, list(map(report_from_row, rows))))
+            self._replayed_from = period
+            oldest, count = self._conn.execute(_KEPT_REPORTS, {"of": monitor.id}).one()
+            self._complete_since = (
+                oldest if count >= (monitor.spec.max_reports or REPORTS_KEPT) else 0
+            )
+        return self._replayed

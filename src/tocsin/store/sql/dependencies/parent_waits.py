@@ -5,12 +5,12 @@ until a row of ``parent_waits`` wakes it. The overlap policy applies when it is 
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from functools import cache, partial
 from typing import Any
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
 
+from tocsin.domain.alerts.blocked_runs import blocked_signal
 from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     apply_overlap_policy,
@@ -19,25 +19,23 @@ from tocsin.domain.claims.misfire_and_overlap import (
     queue_on_overlap,
 )
 from tocsin.domain.dependencies.model import Need, ParentWait
-from tocsin.domain.dependencies.pairing import LinkedParent, ParentResult
 from tocsin.domain.dependencies.waits import Decision, Outcome, decide
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.run_context import context_to_text, update_context
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.dependencies import DependencyChanges
-from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
+from tocsin.store.sql.alerts.signals import add_signals
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks
-from tocsin.store.sql.dependencies.parent_results import has_report_in_history, has_result
 from tocsin.store.sql.dependencies.tables import parent_waits
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import lock_unfinished_executions, write_cancellations
 from tocsin.store.sql.jobs.tables import jobs
-from tocsin.store.sql.monitors.store import load_outages
+from tocsin.store.sql.periods.reader import read_periods_in
 
 CATCH_UP_RECHECK: Millis = 5 * SECOND
 """How often a deadline is checked again while results may be delayed by an outage."""
@@ -64,7 +62,8 @@ _DUE_OF_JOBS = _DUE.where(wait.job_id.in_(_IDS))
 _OF_JOBS = _RUNS.where(wait.job_id.in_(_IDS))
 _OF_PARENTS = _RUNS.where(wait.parent_id.in_(_IDS))
 _WOKEN = _RUNS.where(
-    wait.parent_id == bindparam("of"), or_(wait.period.in_(_IDS), wait.period.is_(None))
+    wait.parent_id == bindparam("of"),
+    or_(wait.period.between(bindparam("first"), bindparam("last")), wait.period.is_(None)),
 )
 _AWAITED = select(wait.parent_id).where(wait.job_id.in_(_IDS)).distinct().order_by(wait.parent_id)
 
@@ -81,17 +80,14 @@ def find_due_waits_of_jobs(conn: Connection, job_ids: Iterable[str], now: Millis
 
 def find_affected_waits(
     conn: Connection,
-    results: Sequence[ParentResult],
+    changed: Mapping[str, tuple[Millis, Millis]],
     job_ids: Iterable[str],
     parent_ids: Iterable[str],
 ) -> set[str]:
-    """Return the executions that wait for results, belong to jobs, or wait for parents."""
+    """Return the executions that wait for changed periods, belong to jobs, or wait for parents."""
     found = _find(conn, _OF_JOBS, job_ids) | _find(conn, _OF_PARENTS, parent_ids)
-    periods: dict[str, list[Millis]] = {}
-    for one in results:
-        periods.setdefault(one.parent_id, []).append(one.period)
-    for parent_id, own in periods.items():
-        found.update(conn.scalars(_WOKEN, {"of": parent_id, "ids": own}))
+    for parent_id, (first, last) in changed.items():
+        found.update(conn.scalars(_WOKEN, {"of": parent_id, "first": first, "last": last}))
     return found
 
 
@@ -112,14 +108,12 @@ class WaitResolver:
         self._links = links
         self._changes = changes
         self._now = now
-        self._has_caught_up = cache(partial(has_caught_up_after_outage, tx.conn, now))
-        self._outages = cache(partial(load_outages, tx.conn))
 
     def conclude(self, ids: Collection[str]) -> None:
         """Release or end those executions whose wait is over.
 
         Ending one waits for other locks, so this must precede ``lock_dependencies``. Neither
-        decision needs that lock: results only accumulate.
+        decision needs that lock: a concurrent change of a parent counts as the later event.
         """
         runs, definitions, decisions = self._decide(ids)
         live = self._lock_jobs_with_overlap(definitions, runs, decisions)
@@ -148,6 +142,7 @@ class WaitResolver:
             for row in conn.execute(_REPORTED, {"ids": part})
         }
         changed: list[Execution] = []
+        blocked: list[Execution] = []
         rows: list[dict[str, object]] = []
         for run in runs:
             decision = decisions[run.id]
@@ -158,6 +153,8 @@ class WaitResolver:
                 continue
             if decision.wait != run.parent_wait:
                 changed.append(_with_wait(run, decision.wait))
+                if decision.wait.blocked_at == now and decision.outcome is Outcome.WAIT:
+                    blocked.append(changed[-1])
             check_at = decision.check_at if decision.check_at > now else now + CATCH_UP_RECHECK
             if decision.outcome is not Outcome.WAIT:
                 check_at, self._changes.more = now + 1, True
@@ -168,6 +165,8 @@ class WaitResolver:
         if rows:
             conn.execute(parent_waits.insert(), rows)
         self.postpone(locked_by_others)
+        own = (run for run in blocked if run.trigger is not TriggerKind.BACKFILL)
+        add_signals(self._tx, [blocked_signal(run) for run in own])
 
     def postpone(self, ids: Collection[str]) -> None:
         """Leave executions to the next ``check_dependencies``."""
@@ -185,33 +184,15 @@ class WaitResolver:
         ]
         runs = sorted(filter(None, map(try_decode_execution, rows)), key=lambda run: run.id)
         definitions = self._links.load_jobs(run.job_id for run in runs)
-        parents = self._links.load(definitions)
-        by_id: dict[str, LinkedParent] = {one.id: one for own in parents.values() for one in own}
-
-        @cache
-        def is_met(need: Need) -> bool:
-            return has_result(conn, need, by_id[need.id])
-
-        @cache
-        def was_met(need: Need) -> bool:
-            return is_met(need) or has_report_in_history(conn, need, by_id[need.id])
-
+        reader = read_periods_in(self._tx, now)
+        reader.preload_parents(definitions)
         decisions = {}
         for run in runs:
             if (job := definitions.get(run.job_id)) is None:  # Unreadable: report it as missed.
                 record = run.parent_wait or ParentWait(since=run.due)
                 decisions[run.id] = Decision(outcome=Outcome.GIVE_UP, wait=record, check_at=now)
                 continue
-            own = parents.get(job.id, ())
-            decisions[run.id] = decide(
-                run,
-                job,
-                own,
-                was_met if run.trigger is TriggerKind.BACKFILL else is_met,
-                now=now,
-                deadlines_apply=self._has_caught_up,
-                outages=self._outages,
-            )
+            decisions[run.id] = decide(reader, run, job)
         return runs, definitions, decisions
 
     def _lock_jobs_with_overlap(
@@ -242,7 +223,8 @@ class WaitResolver:
     ) -> list[Execution]:
         """Apply the overlap policy to a run that is due now; return nothing if that must wait."""
         overlap, now = job.spec.execution_overlap, self._now
-        run = replace(_with_wait(run, decision.wait), reason=None, due=now, available_at=now)
+        due = max(now, run.due) if run.trigger is TriggerKind.RETRY else now  # Retries are paced.
+        run = replace(_with_wait(run, decision.wait), reason=None, due=due, available_at=due)
         if overlap is Overlap.ALLOW:
             return [run]
         if (counts := live.get(job.id)) is None:

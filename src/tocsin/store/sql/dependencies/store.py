@@ -8,8 +8,10 @@ from typing_extensions import override
 
 from tocsin.domain.dependencies.graph import plan_follow, used_parent_error
 from tocsin.domain.dependencies.waits import run_after
+from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.repeats import find_covering_run
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore
 from tocsin.store.sql.common.base import engine_transaction, read_transaction
@@ -31,10 +33,12 @@ from tocsin.store.sql.dependencies.work import (
     has_children,
     lock_dependencies,
 )
+from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.jobs.views import load_job_views
+from tocsin.store.sql.periods.reader import read_periods_in
 
 WAITS_PER_TRANSACTION = 500
 
@@ -48,7 +52,7 @@ _FOLLOWERS: Any = (
         job_parents.c.parent_id == bindparam("of"),
         job_parents.c.position == 0,
         jobs.c.kind == OnDemand.name,
-        jobs.c.status == JobStatus.ACTIVE.value,
+        jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.PAUSED.value]),
     )
 )
 
@@ -81,7 +85,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         links = ParentLinks(conn, self._statements, self._cache)
         waits = WaitResolver(tx, links, changes, now)
         followed = self._follow_edits(tx, links, work, changes)
-        self._start_followers(conn, links, work)
+        _start_followers(tx, links, work)
         # By default a run waits until the next one, whose success must not precede its end.
         due = {*work.due, *find_due_waits_of_jobs(conn, (one.job_id for one in work.new_runs), now)}
         if due:
@@ -97,10 +101,12 @@ class SqlDependencies(SqlJobs, DependencyStore):
             changes.more |= links.mark_edited(before, followed, now)
         if followed:
             links.mark_followed(followed)
-        save_results(conn, work.results, now)
+        save_results(conn, work.results, work.reopened, now)
+        for result in work.results:
+            work.mark_changed(result.parent_id, result.period, result.period)
         needed = due.union(one.id for one in work.new_runs)
         children, parents = ([*ids, *work.with_new_days] for ids in (work.children, work.edited))
-        woken = sorted(find_affected_waits(conn, work.results, children, parents) - needed)
+        woken = sorted(find_affected_waits(conn, work.changed, children, parents) - needed)
         if needed or woken:
             waits.update([*needed, *woken[:WAITS_PER_TRANSACTION]])
             waits.postpone(woken[WAITS_PER_TRANSACTION:])
@@ -156,10 +162,29 @@ class SqlDependencies(SqlJobs, DependencyStore):
             changes.executions += ended
         return ended is not None
 
-    def _start_followers(self, conn: Connection, links: ParentLinks, work: DependencyWork) -> None:
-        """Create a run of each job that follows a parent without a schedule which has succeeded."""
-        for result in work.unscheduled_successes:
-            followers = links.load_jobs(conn.scalars(_FOLLOWERS, {"of": result.parent_id}).all())
-            runs = [run_after(job, result.period, work.now) for job in followers.values()]
-            existed = self._statements.insert_executions(conn, runs)
-            work.new_runs += [run for run in runs if run.id not in existed]
+
+def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) -> None:
+    """Give each job that follows a parent without a schedule a run for that parent's success."""
+    conn, now, followers = tx.conn, work.now, {}
+    runs = []
+    for parent_id, key, origin in work.inherited:
+        if parent_id not in followers:
+            followers[parent_id] = links.load_jobs(
+                conn.scalars(_FOLLOWERS, {"of": parent_id}).all()
+            )
+        for job in followers[parent_id].values():
+            # A user may have run it for that time already.
+            if not key.trigger_id and find_covering_run(
+                read_periods_in(tx, now).load_periods(job, [key])[key]
+            ):
+                continue
+            run = run_after(job, key, origin, now)
+            runs.append(
+                close_execution(run, State.SKIPPED, Reason.PAUSED, now) if job.is_paused else run
+            )
+    if runs:
+        runs = list({run.id: run for run in runs}.values())
+        existed = tx.statements.insert_executions(conn, runs)
+        work.new_runs += [run for run in runs if run.live and run.id not in existed]
+        if skipped := [run for run in runs if not run.live and run.id not in existed]:
+            record_outcomes(tx, skipped)

@@ -8,24 +8,28 @@ from collections.abc import Sequence
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, exists, select
 
+from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.pairing import (
     ParentResult,
     find_ignored_results,
     find_report_results,
 )
 from tocsin.domain.executions.model import Execution, State
-from tocsin.domain.instant import Millis
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
+from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
+from tocsin.domain.periods.state import has_failed
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.metadata_keys import lock_metadata
 from tocsin.store.sql.common.rows import UNREADABLE, load_json
-from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.jobs.tables import jobs
 
@@ -36,6 +40,9 @@ _PARENTS = select(jobs.c.id, jobs.c.kind).where(
     .limit(1)
     .scalar_subquery()
     .is_not(None),
+)
+_MONITOR_PARENTS = select(job_parents.c.parent_id).where(
+    in_ids(job_parents.c.job_id), job_parents.c.kind == SubjectKind.MONITOR.value
 )
 _HAS_CHILDREN = select(exists().where(job_parents.c.parent_id == bindparam("of")))
 
@@ -59,22 +66,39 @@ def note_waiting_run(tx: Transaction, execution: Execution, now: Millis) -> None
     tx.dependency_work(now).new_runs.append(execution)
 
 
-def note_job_results(tx: Transaction, results: Sequence[Execution], now: Millis) -> None:
-    """Note the successes of jobs that have children."""
-    successes = [one for one in results if one.state is State.SUCCEEDED]
+def note_changed_runs(tx: Transaction, runs: Sequence[Execution], now: Millis) -> None:
+    """Note the runs that have ended, or begun to repeat a period, of jobs that have children."""
     kinds = {
         row.id: row.kind
-        for part in sorted_chunks(one.job_id for one in successes)
+        for part in sorted_chunks(run.job_id for run in runs)
         for row in tx.conn.execute(_PARENTS, {"ids": part})
     }
-    for one in successes:
-        is_unscheduled = kinds.get(one.job_id) == OnDemand.name
-        if is_unscheduled or (one.job_id in kinds and one.counts_for_children):
-            work = tx.dependency_work(max(now, one.finished_at or 0))
-            result = ParentResult(parent_id=one.job_id, period=one.logical_time)
-            work.results.append(result)
-            if is_unscheduled:
-                work.unscheduled_successes.append(result)
+    for run in runs:
+        at = max(now, run.finished_at or 0)
+        for need in run.parent_wait.needs if run.parent_wait else ():
+            if need.standby:  # Its result may do the monitor's period.
+                tx.dependency_work(at).mark_changed(need.id, need.period or 0, MAX_INSTANT)
+        is_unscheduled = kinds.get(run.job_id) == OnDemand.name
+        if is_unscheduled or (run.job_id in kinds and run.counts_for_children):
+            _note_changed_run(tx.dependency_work(at), run, is_unscheduled=is_unscheduled)
+    # A user's run of a standby has no record of a wait.
+    for part in sorted_chunks(run.job_id for run in runs if run.original_fire_time):
+        for monitor_id in tx.conn.scalars(_MONITOR_PARENTS, {"ids": part}):
+            at = max(now, *(run.finished_at or 0 for run in runs))
+            tx.dependency_work(at).mark_changed(monitor_id, 0, MAX_INSTANT)
+
+
+def _note_changed_run(work: DependencyWork, run: Execution, *, is_unscheduled: bool) -> None:
+    time, context = run.logical_time, run.context or NO_CONTEXT
+    work.mark_changed(run.job_id, min(time, context.since or time), run.skipped_until or time)
+    result = ParentResult(parent_id=run.job_id, period=time, at=run.finished_at)
+    if run.state is State.SUCCEEDED:
+        work.results.append(result)
+        if is_unscheduled:
+            key = PeriodKey(time, find_trigger_id(run))
+            work.inherited.append(Inheritance(run.job_id, key, context.origin or run.job_id))
+    elif run.original_fire_time is not None and has_failed(run):
+        work.reopened.append(result)
 
 
 def note_report(
@@ -92,7 +116,8 @@ def note_report(
     results = find_report_results(monitor, before, after, report)
     work.results += results
     if monitor.spec.schedule is None:
-        work.unscheduled_successes += [one for one in results if one.succeeded]
+        periods = (PeriodKey(result.period) for result in results if result.succeeded)
+        work.inherited += (Inheritance(monitor.id, key, monitor.id) for key in periods)
     if before.health is Health.PAUSED:
         work.edited.setdefault(monitor.id, monitor)
 

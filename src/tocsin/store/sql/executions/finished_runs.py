@@ -22,7 +22,7 @@ from tocsin.store.sql.alerts.transactions import schedule_reviews, update_incide
 from tocsin.store.sql.backfills.rows import record_backfill_results
 from tocsin.store.sql.common.rows import decode_execution_counts, dump_json
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
-from tocsin.store.sql.dependencies.work import note_job_results
+from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.since_windows import advance_windows
 from tocsin.store.sql.executions.success_gaps import shorten_gaps
 from tocsin.store.sql.executions.unfinished import last_planned_fire
@@ -59,8 +59,8 @@ def record_outcomes(
     shorten_gaps(conn, runs, now)
     append_results(conn, tx.statements, runs, cached)
     trouble = find_any_trouble(conn) if ended.results else AnyTrouble()
-    if trouble.parents or ended.backfilled:
-        note_job_results(tx, ended.backfilled + ended.results, now)
+    if trouble.parents or len(ended.results) < len(runs):
+        note_changed_runs(tx, runs, now)
     update_job_health(tx, ended, trouble, limits, now)
     tx.alerts.ended += runs
 

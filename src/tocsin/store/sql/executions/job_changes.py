@@ -41,7 +41,7 @@ def cancel_waiting_executions(
     conn: Connection, job_id: str, reason: Reason, now: Millis
 ) -> Sequence[Execution]:
     """Cancel a job's pending executions, and those that no worker has accepted yet."""
-    return write_cancellations(conn, _lock_waiting(conn, job_id), reason, now)
+    return write_cancellations(conn, lock_waiting_executions(conn, job_id), reason, now)
 
 
 def revise_waiting_executions(
@@ -56,7 +56,7 @@ def revise_waiting_executions(
         return ()
     # Otherwise a concurrent hand-over could start to wait under the old definition.
     statements.lock_unfinished(conn, [job.id])
-    waiting = {one.id: one for one in _lock_waiting(conn, job.id)}
+    waiting = {one.id: one for one in lock_waiting_executions(conn, job.id)}
     if not waiting:
         return ()
     live = statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
@@ -72,7 +72,8 @@ def revise_waiting_executions(
     return [one for one in changed if not one.live]
 
 
-def _lock_waiting(conn: Connection, job_id: str) -> list[Execution]:
+def lock_waiting_executions(conn: Connection, job_id: str) -> list[Execution]:
+    """Lock and return a job's pending executions, and those that no worker has accepted yet."""
     rows = conn.execute(_UNOWNED, {"job_id": job_id}).all()
     return [one for one in map(execution_from_row, rows) if not _has_started(conn, one)]
 

@@ -8,10 +8,13 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import context_to_text
 from tocsin.domain.executions.since_windows import bind_context, covered_window, first_window_start
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.windows import bind_covered_periods
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
+from tocsin.store.sql.periods.reader import read_periods_in
 
 _covered, _run = job_windows.c.covered_until, executions.c
 
@@ -42,15 +45,18 @@ _ADVANCE = (
 )
 
 
-def bind_claims(conn: Connection, claims: list[Claim]) -> list[Claim]:
+def bind_claims(tx: Transaction, claims: list[Claim], now: Millis) -> list[Claim]:
     """Store the parameters and windows of executions that were just claimed, and return them."""
     windowed = {claim.job.id: claim for claim in claims if claim.job.spec.target.uses_since}
     if not windowed and not any(claim.job.spec.params for claim in claims):
         return claims
+    conn, reader = tx.conn, read_periods_in(tx, now)
     covered = _load_covered(conn, windowed)
     bound, rows = [], []
     for claim in claims:
         run = bind_context(claim.execution, claim.job, covered.get(claim.job.id))
+        if claim.job.spec.after:
+            run = bind_covered_periods(reader, run, claim.job)
         bound.append(Claim(execution=run, job=claim.job))
         if run is not claim.execution:
             rows.append({"run": run.id, "text": context_to_text(run.context)})

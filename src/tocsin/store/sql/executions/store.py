@@ -1,6 +1,6 @@
 """The SQL implementation of ``ExecutionStore``."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from sqlalchemy import (
@@ -13,29 +13,33 @@ from sqlalchemy import (
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.claims.misfire_and_overlap import LiveCounts, is_replaceable
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts, is_replaceable, skipped_execution
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.state import Cause
 from tocsin.store.port import (
     AdmissionCheck,
     ExecutionStore,
     IdempotentRequest,
 )
-from tocsin.store.port.executions import KnownRetries, Rebuild
+from tocsin.store.port.executions import NamedPeriod, Rebuild
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.dependencies.work import note_changed_runs, note_waiting_run
 from tocsin.store.sql.executions.buckets import (
     count_by_bucket,
     jobs_with_executions,
     sample_buckets,
 )
 from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.job_changes import lock_waiting_executions
 from tocsin.store.sql.executions.listing import list_executions
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import (
@@ -44,6 +48,7 @@ from tocsin.store.sql.executions.unfinished import (
     write_cancellations,
 )
 from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.pools.entries import add_to_pool_queues, vacate_place
 
 WITHOUT_BODIES = [
@@ -55,12 +60,6 @@ WITHOUT_BODIES = [
 # Prebuilt: building these statements takes longer than running them.
 _BY_ID = select(executions).where(executions.c.id == bindparam("key"))
 _LIVE_BY_ID = _BY_ID.where(text(LIVE)).with_for_update()
-_RETRIES = select(*WITHOUT_BODIES).where(
-    executions.c.job_id == bindparam("job_id"),
-    executions.c.id >= bindparam("first"),
-    executions.c.retry_of.is_not(None) | (executions.c.trigger == TriggerKind.BACKFILL.value),
-)
-_RETRIES_OF_PERIOD = _RETRIES.where(executions.c.original_fire_time == bindparam("period"))
 _LAST_TRIGGER = (
     select(executions.c.fire_time)
     .where(
@@ -83,26 +82,6 @@ def find_execution(conn: Connection, execution_id: str) -> Execution | None:
     return None if row is None else execution_from_row(row)
 
 
-def _list_retries(conn: Connection, since: Mapping[str, Millis]) -> Sequence[Execution]:
-    return [
-        execution_from_row(row)
-        for job_id, first in since.items()
-        for row in conn.execute(_RETRIES, {"job_id": job_id, "first": min_id_at_time(first)})
-    ]
-
-
-def _find_concurrent_retry(
-    conn: Connection, retry: Execution, known: KnownRetries
-) -> Execution | None:
-    """Return a retry of the same period that was added after the caller read its retries."""
-    since = {"job_id": retry.job_id, "first": min_id_at_time(known.since)}
-    for row in conn.execute(_RETRIES_OF_PERIOD, {**since, "period": retry.logical_time}).all():
-        same_period = row.retry_of is None or row.retry_of in known.executions  # Or a backfill's.
-        if same_period and row.id not in known.executions:
-            return find_execution(conn, row.id)
-    return None
-
-
 def _find_later_trigger(conn: Connection, execution: Execution) -> Millis | None:
     """Return the fire time of the last trigger that may sort after a new execution."""
     first, before = (min_id_at_time(execution.fire_time + ahead) for ahead in (0, MINUTE))
@@ -112,12 +91,28 @@ def _find_later_trigger(conn: Connection, execution: Execution) -> Millis | None
     return found
 
 
+def _supersede(
+    tx: Transaction, job: Job, key: PeriodKey, reason: Reason, now: Millis
+) -> list[Execution]:
+    """End the unplanned or waiting runs of a period, except those of other triggers."""
+    period = read_periods_in(tx, now).load_periods(job, [key])[key]
+    if period.reason is Cause.EXPECTED:
+        record = skipped_execution(job, [key.time], key.time, reason, now)
+        if not tx.statements.insert_executions(tx.conn, [record]):
+            return [record]
+        period = read_periods_in(tx, now).load_periods(job, [key])[key]  # A claim was faster.
+    ids = {run.id for run in period.runs if run.live and run.trigger is not TriggerKind.MANUAL}
+    waiting = (
+        [run for run in lock_waiting_executions(tx.conn, job.id) if run.id in ids] if ids else []
+    )
+    return write_cancellations(tx.conn, waiting, reason, now)
+
+
 class SqlExecutions(StoreBase, ExecutionStore):
     """The SQL implementation of ``ExecutionStore``."""
 
     get_execution = read_method(find_execution)
     list_executions = read_method(list_executions)
-    list_retries = read_method(_list_retries)
     jobs_with_executions = read_method(jobs_with_executions)
     count_by_bucket = read_method(count_by_bucket)
     sample_buckets = read_method(sample_buckets)
@@ -157,7 +152,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
         *,
         admit: AdmissionCheck,
         now: Millis,
-        known: KnownRetries | None = None,
+        period: NamedPeriod | None = None,
         request: IdempotentRequest | None = None,
         audit: Sequence[AuditEntry] = (),
         rebuild: Rebuild | None = None,
@@ -171,16 +166,17 @@ class SqlExecutions(StoreBase, ExecutionStore):
             return taken
         if rebuild is not None and (last := _find_later_trigger(conn, execution)) is not None:
             execution, request, audit = rebuild(last + 1)
-        existing = find_execution(conn, execution.id)
-        if existing is None and known is not None:
-            existing = _find_concurrent_retry(conn, execution, known)
-        if existing is not None:
+        if (existing := find_execution(conn, execution.id)) is not None:
             return existing, ()
         if row is None or row.status == JobStatus.DELETED.value:
             raise NotFound(f"the job {execution.job_name!r} ({job_id}) no longer exists")
         if row.status == JobStatus.CANCELLED.value:
             raise Conflict(f"the job {execution.job_name!r} is cancelled and no longer runs")
         job = self._cache.decode_row(row)
+        if period is not None:
+            found = read_periods_in(tx, now).load_periods(job, [period.key])[period.key]
+            if (duplicate := period.find_duplicate(found)) is not None:
+                return find_execution(conn, duplicate.id) or duplicate, ()
         live = self._statements.count_unfinished(conn, [job_id]).get(job_id, LiveCounts())
         admission = admit(job, live)
         replaced: Sequence[Execution] = ()
@@ -191,6 +187,9 @@ class SqlExecutions(StoreBase, ExecutionStore):
             place = vacate_place(conn, replaceable)
             replaced = write_cancellations(conn, replaceable, Reason.REPLACED, now)
             queued = len(replaced) < len(unfinished) or any(one.live for one in replaced)
+        if period is not None and period.supersede_as is not None and not admission.state.final:
+            replaced = [*replaced, *_supersede(tx, job, period.key, period.supersede_as, now)]
+        if replaced:
             record_outcomes(tx, replaced)
         if admission.state.final:
             stored = close_execution(execution, admission.state, admission.reason, now)
@@ -207,6 +206,10 @@ class SqlExecutions(StoreBase, ExecutionStore):
         elif place and job.spec.pool and not stored.queued and stored.due <= now:
             add_to_pool_queues(conn, [(stored, job.spec.pool)], now, {job_id: place})
             stored = replace(stored, available_at=None)
+        if stored.awaits_parents:
+            note_waiting_run(tx, stored, now)
+        if stored.live and stored.original_fire_time is not None:
+            note_changed_runs(tx, [stored], now)
         store_request(conn, request)
         write_audit(conn, self._statements, audit)
         return stored, replaced

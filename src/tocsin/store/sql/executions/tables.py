@@ -24,6 +24,8 @@ PAST_PARENTS = "coalesce(reason, '') <> 'upstream'"
 """Of unfinished executions, those that do not wait for their job's parents."""
 UNSUCCESSFUL = "finished_at IS NOT NULL AND state <> 'succeeded'"
 """Matches failed, cancelled and skipped executions, which are rare but often queried."""
+RERUN = "original_fire_time IS NOT NULL OR retry_of IS NOT NULL"
+"""Matches the runs for an earlier period."""
 
 executions = Table(
     "executions",
@@ -82,6 +84,9 @@ partial_index(
     executions.c.state,
     executions.c.id,
     where=UNSUCCESSFUL,
+)
+partial_index(
+    "executions_reruns", executions.c.job_id, executions.c.original_fire_time, where=RERUN
 )
 
 # A row is added when the job's first run with a window is claimed. It outlives the history.

@@ -1,0 +1,66 @@
+"""Routes for the periods of a job."""
+
+from typing import Annotated
+
+from fastapi import FastAPI, Query, Request, Response
+
+from tocsin.api.auth.authenticator import scoped_to_caller
+from tocsin.api.auth.route_requirements import requires
+from tocsin.api.context import ApiContext
+from tocsin.api.http.openapi import response_docs
+from tocsin.api.http.paging import period_cursor, read_period_cursor
+from tocsin.api.http.parameters import JobRef
+from tocsin.api.http.responses import json_response
+from tocsin.api.periods.schemas import (
+    GridOut,
+    GridQuery,
+    PeriodFilter,
+    PeriodList,
+    grid_json,
+    period_json,
+)
+from tocsin.domain.access.permissions import Action
+
+_PATH = "/api/v1/jobs/{ref}/periods"
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the routes that list a job's periods, and those of its chain."""
+    scoped = scoped_to_caller(context.services.periods)
+
+    @app.get(
+        _PATH,
+        summary="List a job's periods with their state",
+        responses=response_docs(200, PeriodList, "A page of periods", 404),
+    )
+    @requires(Action.READ)
+    async def list_periods(
+        ref: JobRef, parameters: Annotated[PeriodFilter, Query()], request: Request
+    ) -> Response:
+        job, page = await scoped(request).page(
+            ref,
+            start=parameters.start,
+            end=parameters.to,
+            states=parameters.state,
+            before=read_period_cursor(parameters.cursor),
+            limit=parameters.limit,
+        )
+        listed: PeriodList = {
+            "items": [period_json(job, period) for period in page.items],
+            "next_cursor": period_cursor(page.next),
+            "timezone": job.spec.schedule.timezone,
+        }
+        return json_response(listed)
+
+    @app.get(
+        f"{_PATH}:grid",
+        summary="Get the periods of a job's whole chain",
+        responses=response_docs(200, GridOut, "The grid", 404),
+    )
+    @requires(Action.READ)
+    async def get_period_grid(
+        ref: JobRef, parameters: Annotated[GridQuery, Query()], request: Request
+    ) -> Response:
+        before = read_period_cursor(parameters.cursor)
+        grid = await scoped(request).grid(ref, before=before, limit=parameters.limit)
+        return json_response(grid_json(grid, period_cursor(grid.next)))

@@ -1,0 +1,179 @@
+"""The requests and responses about periods, and their rendering."""
+
+from typing import Annotated, Literal
+
+from pydantic import BaseModel, Field
+from typing_extensions import TypedDict
+
+from tocsin.api.http.parameters import CursorText, Limit
+from tocsin.api.http.schemas import Instant
+from tocsin.domain.executions.model import Reason, State, TriggerKind
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.instant import format_instant, format_optional
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.descriptions import describe_period
+from tocsin.domain.periods.grid import Cell, Grid, Row
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.schedule.nominal_times import nominal_time
+from tocsin.services.common.local_times import FORMS
+
+MAX_RUNS = 20
+MAX_COLUMNS = 200
+
+_Bound = Annotated[str | None, Field(max_length=64, examples=["2026-12-01"])]
+
+
+class PeriodFilter(BaseModel):
+    """Query parameters of a job's periods."""
+
+    start: Annotated[
+        _Bound, Field(alias="from", description=f"Included: {FORMS}, in the job's time zone.")
+    ] = None
+    to: Annotated[_Bound, Field(description="Included too; by default now.")] = None
+    state: Annotated[
+        list[PeriodState], Field(max_length=len(PeriodState), description="One of these.")
+    ] = []
+    limit: Limit = 100
+    cursor: CursorText = None
+
+
+class GridQuery(BaseModel):
+    """Query parameters of a chain's grid."""
+
+    limit: Annotated[int, Field(ge=1, le=MAX_COLUMNS, description="The number of columns.")] = 60
+    cursor: CursorText = None
+
+
+class PeriodRunOut(TypedDict):
+    """An execution that belongs to a period, or that did it through a window or as a standby."""
+
+    id: str
+    trigger: TriggerKind
+    state: State
+    reason: Reason | None
+    finished_at: Instant | None
+
+
+class PeriodOut(TypedDict):
+    """One piece of a job's work, and whether it has been done."""
+
+    fire_time: Instant
+    nominal_time: Annotated[Instant, Field(description="The time before a calendar moved it.")]
+    trigger_id: Annotated[
+        str | None,
+        Field(description="The execution of the trigger that began it, here or in a parent."),
+    ]
+    custom: Annotated[bool, Field(description="Whether it has its own body or parameters.")]
+    params: Annotated[dict[str, str] | None, Field(description="Those of a custom period.")]
+    state: PeriodState
+    reason: Cause | Reason
+    description: Annotated[str, Field(description="The reason as a sentence.")]
+    executions: Annotated[list[PeriodRunOut], Field(description=f"The newest {MAX_RUNS}.")]
+
+
+class PeriodList(TypedDict):
+    """A page of a job's periods, newest first. It may be short although more follow."""
+
+    items: list[PeriodOut]
+    next_cursor: str | None
+    timezone: Annotated[str, Field(description="That of the job.")]
+
+
+class GridColumnOut(TypedDict):
+    """A period of the job whose grid this is."""
+
+    fire_time: Instant
+    trigger_id: str | None
+
+
+class GridCellOut(PeriodOut):
+    """A row's period in one column. Of several, it is the one that most needs attention."""
+
+    count: Annotated[int, Field(description="The row's periods in this column.")]
+
+
+class GridRowOut(TypedDict):
+    """A job or monitor of the chain."""
+
+    kind: Literal["job", "monitor"]
+    id: str
+    name: str
+    paused: bool
+    parents: Annotated[list[str], Field(description="The ids of other rows.")]
+    cells: Annotated[list[GridCellOut | None], Field(description="One for each column.")]
+
+
+class GridOut(TypedDict):
+    """The jobs and monitors that are linked to a job, by that job's periods."""
+
+    timezone: str
+    columns: Annotated[list[GridColumnOut], Field(description="Oldest first.")]
+    rows: Annotated[list[GridRowOut], Field(description="Parents first.")]
+    more_jobs: Annotated[bool, Field(description="Whether distant ones are left out.")]
+    next_cursor: Annotated[str | None, Field(description="Leads to older periods.")]
+
+
+def period_json(subject: Job | Monitor, period: Period) -> PeriodOut:
+    """Render a period of a job or monitor."""
+    key, runs, schedule = period.key, period.runs, subject.spec.schedule
+    first = runs[-1] if runs else None
+    is_custom = first is not None and first.is_custom and not key.is_regular
+    if period.decided_by is not None and period.decided_by not in runs:
+        runs = [period.decided_by, *runs]
+    if first is not None:
+        nominal = (
+            (first.context or NO_CONTEXT).nominal_time if first.logical_time == key.time else None
+        )
+    else:
+        nominal = None if schedule is None else nominal_time(schedule, key.time)
+    return {
+        "fire_time": format_instant(key.time),
+        "nominal_time": format_instant(nominal or key.time),
+        "trigger_id": key.trigger_id or None,
+        "custom": is_custom,
+        "params": (first.context or NO_CONTEXT).params if first and is_custom else None,
+        "state": period.state,
+        "reason": period.reason,
+        "description": describe_period(period),
+        "executions": [
+            {
+                "id": run.id,
+                "trigger": run.trigger,
+                "state": run.state,
+                "reason": run.reason,
+                "finished_at": format_optional(run.finished_at),
+            }
+            for run in runs[:MAX_RUNS]
+        ],
+    }
+
+
+def grid_json(grid: Grid, next_cursor: str | None) -> GridOut:
+    """Render the grid of a chain."""
+    return {
+        "timezone": grid.job.spec.schedule.timezone,
+        "columns": [
+            {"fire_time": format_instant(key.time), "trigger_id": key.trigger_id or None}
+            for key in grid.columns
+        ],
+        "rows": list(map(_row_json, grid.rows)),
+        "more_jobs": grid.more_rows,
+        "next_cursor": next_cursor,
+    }
+
+
+def _row_json(row: Row) -> GridRowOut:
+    subject = row.subject
+
+    def cell_json(cell: Cell) -> GridCellOut:
+        return {**period_json(subject, cell.period), "count": cell.periods}
+
+    return {
+        "kind": "job" if isinstance(subject, Job) else "monitor",
+        "id": subject.id,
+        "name": subject.name,
+        "paused": isinstance(subject, Job) and subject.is_paused,
+        "parents": list(row.parent_ids),
+        "cells": [cell and cell_json(cell) for cell in row.cells],
+    }

@@ -1,0 +1,153 @@
+"""What a backfill does about its next period: run it, wait, leave it out, or give it up."""
+
+from collections.abc import Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from tocsin.domain.backfills.model import Backfill, Wait, add_failure, block_next, leave_out_next
+from tocsin.domain.dependencies.model import ParentWait
+from tocsin.domain.dependencies.waits import name_parents
+from tocsin.domain.executions.model import (
+    Execution,
+    Reason,
+    State,
+    TriggerKind,
+    close_execution,
+    execution_id,
+)
+from tocsin.domain.executions.run_context import update_context, with_nominal_time
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.parents import CheckedNeed, Standing, check_period, is_stuck
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.repeats import repeat_context
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+
+
+class Turn(NamedTuple):
+    """The decision about one period. Unless it waits or runs, the backfill has moved on."""
+
+    backfill: Backfill
+    run: Execution | None = None
+    """The run to start, or the finished record of a period that its parents keep from running."""
+    wait: Wait | None = None
+
+
+def take_turn(
+    reader: PeriodReader, backfill: Backfill, job: Job, parents: Sequence[Backfill]
+) -> Turn:
+    """Decide about the next period by its present state. ``parents`` are the followed backfills."""
+    now, key = reader.now, backfill.next_key
+    assert key is not None  # noqa: S101  # it is running
+    period = reader.load_periods(job, [key])[key]
+    checked = check_period(reader, job, period) if backfill.awaits_parents else []
+    if _is_ahead(key.time, checked, parents):  # A stall of that backfill has its own alert.
+        return Turn(replace(backfill, progress_at=now), wait=Wait.PARENT)
+    unmet = [check for check in checked if check.standing is not Standing.MET]
+    is_unneeded = any(check.standing is Standing.NOT_NEEDED for check in unmet)
+    stuck = [] if is_unneeded else [check for check in unmet if is_stuck(reader, check)]
+    if period.state is PeriodState.IN_PROGRESS:
+        if stuck and period.awaits_parents:  # Its own run goes on waiting, and alerts.
+            return Turn(block_next(backfill, now))
+        return Turn(backfill, wait=Wait.OTHER_RUN)
+    if _needs_no_run(backfill, period, checked):
+        return Turn(leave_out_next(backfill, now))
+    if unmet and not (stuck or is_unneeded):
+        return Turn(backfill, wait=Wait.PARENT)
+    if period.reason is Cause.NOT_STARTED or (not period.runs and key in backfill.others[:1]):
+        return Turn((block_next if stuck else leave_out_next)(backfill, now))  # Nothing to repeat.
+    run = _build_run(reader, backfill, job, period, checked)
+    if is_unneeded:
+        record = close_execution(run, State.SKIPPED, Reason.NOT_NEEDED, now)
+        return Turn(leave_out_next(backfill, now), record)
+    return _give_up(backfill, run, stuck, parents, now) if stuck else Turn(backfill, run)
+
+
+def _is_ahead(time: Millis, checked: Sequence[CheckedNeed], parents: Sequence[Backfill]) -> bool:
+    """Whether a followed backfill has yet to run what a period needs."""
+    needed = [
+        MAX_INSTANT if check.standing is Standing.AWAITED else check.need.period or 0
+        for check in checked
+    ]
+    last = max([time, *needed])
+    return any(parent.running and (parent.next_period or 0) <= last for parent in parents)
+
+
+def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedNeed]) -> bool:
+    if period.state is PeriodState.UNCERTAIN:
+        return backfill.repair
+    if period.state is PeriodState.WAIVED:
+        return not backfill.all
+    if period.state is not PeriodState.DONE or (success := period.decided_by) is None:
+        return False
+    if backfill.variant and backfill.for_children and not success.counts_for_children:
+        return False
+    if not backfill.all:
+        return True
+    # A repeat is needless only if the success began after the request and the parents' repeats.
+    results = (check.period.decided_by for check in checked if check.period)
+    ends = [(run.finished_at or MAX_INSTANT) for run in results if run]
+    return success.due >= max([backfill.created_at, *ends])
+
+
+def _give_up(
+    backfill: Backfill,
+    run: Execution,
+    stuck: Sequence[CheckedNeed],
+    parents: Sequence[Backfill],
+    now: Millis,
+) -> Turn:
+    if not any(parent.failed or parent.blocked for parent in parents):  # Nobody else reports it.
+        names = name_parents([check.need for check in stuck])
+        backfill = add_failure(backfill, run.id, f"it needs {names} to do that period first")
+    return Turn(
+        block_next(backfill, now), close_execution(run, State.SKIPPED, Reason.UPSTREAM, now)
+    )
+
+
+def _build_run(
+    reader: PeriodReader,
+    backfill: Backfill,
+    job: Job,
+    period: Period,
+    checked: Sequence[CheckedNeed],
+) -> Execution:
+    now, key = reader.now, period.key
+    before = reader.load_execution(period.runs[0].id) if backfill.repair and period.runs else None
+    if before is None or (key.is_regular and not job.spec.schedule.is_on_demand):
+        context = update_context(
+            with_nominal_time(None, job.spec.schedule, key.time)
+            if before is None
+            else repeat_context(before, period),
+            params=backfill.params,
+            since=None,
+            partial=bool(backfill.variant),
+            for_children=backfill.for_children,
+        )
+    else:
+        context = repeat_context(before, period)
+        if not before.is_custom:  # Its window would include those of the periods before it.
+            context = update_context(context, since=None)
+    if checked:
+        wait = ParentWait(since=now, until=now, needs=tuple(check.need for check in checked))
+        context = update_context(context, wait=wait)
+    salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
+    return Execution(
+        id=execution_id(job.id, now, salt),
+        job_id=job.id,
+        job_name=job.name,
+        namespace=job.namespace,
+        job_version=job.version,
+        trigger=TriggerKind.BACKFILL,
+        fire_time=now,
+        due=now,
+        state=State.PENDING,
+        available_at=now,
+        lane=job.spec.lane,
+        exact=job.spec.claim_when_due,
+        retry_of=None if before is None else before.id,
+        original_fire_time=key.time,
+        input=None if before is None else before.input,
+        context=context,
+    )

@@ -1,0 +1,259 @@
+"""Planning a repair: the backfills that leave no period of a job and its descendants open."""
+
+from collections import defaultdict, deque
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass, field
+from graphlib import TopologicalSorter
+from typing import NamedTuple, TypeAlias
+
+from tocsin.domain.backfills.model import MAX_PERIODS
+from tocsin.domain.backfills.selection import MAX_DOWNSTREAM, Selection
+from tocsin.domain.dependencies.model import Need
+from tocsin.domain.dependencies.pairing import find_standby_time
+from tocsin.domain.dependencies.waits import name_parents
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.chains import find_descendants
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import find_unsettled
+from tocsin.domain.periods.monitors import list_standbys
+from tocsin.domain.periods.parents import CheckedNeed, Standing, check_parents, needs_parents
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.schedule.zones import format_local_time
+
+MAX_SEARCHED = 1_000
+"""The maximum number of descendants, whether or not they have open periods."""
+
+MAX_OTHERS = 1_000
+"""The triggered and custom periods of one job in one repair. Each run rewrites their list."""
+
+AcceptsInput: TypeAlias = Callable[[Job, Execution], bool]
+"""Whether a job still accepts the parameters of one of its runs."""
+
+_NodeId: TypeAlias = tuple[str, PeriodKey]
+
+_REPAIRABLE = frozenset({PeriodState.OPEN, PeriodState.IN_PROGRESS, PeriodState.DROPPED})
+
+
+class Leftover(NamedTuple):
+    """A period that a repair leaves to a user's decision."""
+
+    job: Job
+    period: Period
+    advice: str
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RepairPlan:
+    """What a repair would run, parents first, and what it would leave."""
+
+    steps: Sequence[Selection]
+    leftovers: Sequence[Leftover]
+    more: bool = False
+    """Whether a limit has left open periods to another repair."""
+
+
+@dataclass(slots=True)
+class _Node:
+    """A period that is open, or that an open one needs."""
+
+    job: Job
+    period: Period
+    origin: str | None
+    advice: str | None = None
+    """Why it is left to a user."""
+    waits: bool = False
+    """Whether it cannot run yet, although nothing is wrong."""
+    parents: list[tuple[Need, _NodeId]] = field(default_factory=list)
+
+
+def plan_repair(
+    reader: PeriodReader, job: Job, first: Millis, last: Millis, accepts_input: AcceptsInput
+) -> RepairPlan:
+    """Plan the repair of ``[first, last]``; raises ``InvalidInput`` for too many jobs."""
+    if (chain := find_descendants(reader, job, MAX_SEARCHED)) is None:
+        raise _too_many_jobs_error(job, f"has more than {MAX_SEARCHED:,} descendants")
+    planner, more = _Planner(reader, [member for member, _ in chain], accepts_input), False
+    for member, _ in chain:
+        found, is_complete = find_unsettled(reader, member, first, last, MAX_PERIODS)
+        # Open periods go first, so that a long queue cannot crowd them out.
+        found.sort(key=lambda period: (period.state is not PeriodState.OPEN, period.key))
+        others = [period for period in found if not period.key.is_regular]
+        for period in (*(one for one in found if one.key.is_regular), *others[:MAX_OTHERS]):
+            planner.add(member, period)
+        more |= not is_complete or any(one.state is PeriodState.OPEN for one in others[MAX_OTHERS:])
+    steps, leftovers = planner.finish()
+    if len(steps) > MAX_DOWNSTREAM + 1:
+        raise _too_many_jobs_error(
+            job, f"needs the repair of more than {MAX_DOWNSTREAM} other jobs"
+        )
+    if steps:
+        reader.require_history(min(step.scheduled[0] for step in steps))
+    return RepairPlan(steps=steps, leftovers=leftovers, more=more)
+
+
+class _Planner:
+    """Collects periods with everything that they need, and sorts out those that cannot run."""
+
+    def __init__(
+        self, reader: PeriodReader, chain: Sequence[Job], accepts_input: AcceptsInput
+    ) -> None:
+        self._reader = reader
+        self._accepts_input = accepts_input
+        self._nodes: dict[_NodeId, _Node] = {}
+        self._unvisited: deque[_Node] = deque()
+        self._followers: dict[str, list[Job]] = defaultdict(list)
+        for job in chain[1:]:
+            if job.spec.schedule.is_on_demand and job.status is JobStatus.ACTIVE:
+                self._followers[reader.list_parents(job)[0].id].append(job)
+
+    def add(self, job: Job, period: Period, origin: str | None = None) -> _NodeId:
+        node_id = job.id, period.key
+        if node_id not in self._nodes:
+            self._nodes[node_id] = _Node(job, period, period.origin or origin)
+            self._unvisited.append(self._nodes[node_id])
+        return node_id
+
+    def finish(self) -> tuple[list[Selection], list[Leftover]]:
+        while self._unvisited:
+            self._visit(self._unvisited.popleft())
+        by_job: dict[str, list[_Node]] = defaultdict(list)
+        for node_id in sorted(self._nodes):
+            by_job[node_id[0]].append(self._nodes[node_id])
+        graph = {
+            job_id: sorted({parent for node in nodes for _, (parent, _) in node.parents})
+            for job_id, nodes in by_job.items()
+        }
+        steps: dict[str, Selection] = {}
+        leftovers = []
+        for job_id in TopologicalSorter(graph).static_order():
+            nodes = by_job[job_id]
+            for node in nodes:
+                self._inherit_obstacle(node)
+            leftovers += [Leftover(one.job, one.period, one.advice) for one in nodes if one.advice]
+            if wanted := [node.period for node in nodes if not (node.advice or node.waits)]:
+                steps[job_id] = Selection(
+                    job=nodes[0].job,
+                    scheduled=[period.key.time for period in wanted],
+                    wanted=wanted,
+                    parent_ids=tuple(parent for parent in graph[job_id] if parent in steps),
+                )
+        return list(steps.values()), leftovers
+
+    def _visit(self, node: _Node) -> None:
+        job, period = node.job, node.period
+        if period.state is PeriodState.IN_PROGRESS and not period.awaits_parents:
+            node.waits = job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}
+        else:
+            node.advice = self._find_obstacle(job, period)
+            if node.advice is None and needs_parents(job, period):
+                self._add_parents(node)
+        key = period.key._replace(variant="")
+        for child in self._followers[job.id] if job.spec.schedule.is_on_demand else ():
+            if not (own := self._load(child, key)).runs and own.reason is Cause.NOT_STARTED:
+                self.add(child, own, node.origin or job.id)
+
+    def _find_obstacle(self, job: Job, period: Period) -> str | None:
+        if period.state is PeriodState.UNCERTAIN:
+            return f"Check whether the target did this work. If not, {_how_to_run(job, period)}."
+        if period.state is PeriodState.UNKNOWN:
+            return f"Tocsin cannot tell whether this was done. If not, {_how_to_run(job, period)}."
+        if period.state not in _REPAIRABLE:
+            return f"A child needs this period. To do it after all, {_how_to_run(job, period)}."
+        if job.status is JobStatus.PAUSED:
+            return "Resume the job, and repair again."
+        if job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}:
+            return f"The job is {job.status.value} and no longer runs."
+        if period.reason is Cause.NOT_STARTED and not job.spec.after:
+            return "The job never ran for this period."
+        if (
+            not period.key.is_regular
+            and period.runs
+            and not self._accepts_input(job, period.runs[0])
+        ):
+            return "The job no longer accepts the parameters of this run. Trigger it with others."
+        return None
+
+    def _add_parents(self, node: _Node) -> None:
+        job, period = node.job, node.period
+        checked = check_parents(self._reader, job, period.key, node.origin, period.needs)
+        if any(check.standing is Standing.NOT_NEEDED for check in checked):
+            return
+        if period.reason is Cause.NOT_STARTED and checked[0].standing is Standing.MET:
+            node.advice = "The job was not started for this period, and Tocsin cannot start it now."
+        for check in checked:
+            if check.standing is Standing.MET:
+                continue
+            found = [self.add(*needed, node.origin) for needed in self._find_needed(check)]
+            node.parents += [(check.need, node_id) for node_id in found]
+            if found or check.standing is Standing.PENDING:
+                continue
+            if check.standing is Standing.AWAITED and period.state is not PeriodState.OPEN:
+                node.waits = True
+            else:
+                node.advice = _describe_block(node, check.need)
+
+    def _find_needed(self, check: CheckedNeed) -> Iterator[tuple[Job, Period]]:
+        """Yield the periods whose success would meet a need."""
+        reader, subject, period = self._reader, check.parent.subject, check.period
+        if isinstance(subject, Monitor):
+            if period is not None and check.standing is Standing.BLOCKED:
+                yield from self._find_standby_periods(subject, period.key.time)
+        elif subject is not None and period is not None:
+            run = period.decided_by
+            is_custom = run is not None and run.is_custom and run in period.runs
+            key = (
+                reader.find_periods_of(subject, [run])[run.id] if run and is_custom else period.key
+            )
+            yield subject, self._load(subject, key)
+        elif subject is not None and check.need.since is not None:
+            since = min(check.need.since, check.need.after or check.need.since)
+            found, _ = find_unsettled(reader, subject, since, reader.now, 1)
+            yield from ((subject, newest) for newest in found[:1])
+
+    def _find_standby_periods(self, monitor: Monitor, time: Millis) -> list[tuple[Job, Period]]:
+        found = []
+        for job in list_standbys(self._reader, monitor):
+            own = monitor.spec.schedule and find_standby_time(
+                job.spec.schedule, monitor.spec.schedule, time
+            )
+            if own and (period := self._load(job, PeriodKey(own))).state is not PeriodState.DONE:
+                # One with further parents could wait for the very child that needs it.
+                if period.state is PeriodState.WAIVED or len(job.spec.after) > 1:
+                    return []
+                found.append((job, period))
+        return found
+
+    def _inherit_obstacle(self, node: _Node) -> None:
+        for need, parent_id in node.parents:
+            parent = self._nodes[parent_id]
+            if parent.advice or (parent.waits and node.period.state is PeriodState.OPEN):
+                node.advice = node.advice or _describe_block(node, need)
+            node.waits |= parent.waits
+
+    def _load(self, job: Job, key: PeriodKey) -> Period:
+        return self._reader.load_periods(job, [key])[key]
+
+
+def _describe_block(node: _Node, need: Need) -> str:
+    advice = f"It needs {name_parents([need])} first."
+    if node.period.reason is Cause.NOT_STARTED:
+        return advice
+    return f"{advice} To do without, {_how_to_run(node.job, node.period)}."
+
+
+def _how_to_run(job: Job, period: Period) -> str:
+    if period.key.is_regular or not period.runs:
+        time = format_local_time(period.key.time, job.spec.schedule.timezone)
+        return f"run `tocsin jobs trigger {job.name} --for {time}`"
+    run = period.runs[0]
+    return f"{'cancel its run, and ' * run.live}run `tocsin executions retry {run.id}`"
+
+
+def _too_many_jobs_error(job: Job, cause: str) -> InvalidInput:
+    message = f"job {job.name!r} {cause}; repair its children one by one"
+    return InvalidInput.of("job", message, "too_large")

@@ -1,0 +1,74 @@
+"""Walking the links between jobs, and between their periods."""
+
+from bisect import bisect_right
+from collections import deque
+from collections.abc import Sequence
+from graphlib import TopologicalSorter
+
+from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.nominal_times import paired_time, pairs_by_nominal_time
+
+MAX_MOVE: Millis = 31 * DAY
+"""How far before or after its parent's period a child's is searched, if calendars move them."""
+
+Span = tuple[Millis, Millis]
+"""From a parent's scheduled time to its next: the child's periods in it need that parent's run."""
+
+
+def find_descendants(
+    reader: PeriodReader, root: Job, limit: int
+) -> list[tuple[Job, list[str]]] | None:
+    """Return a job and its descendants, parents first, each with its parents among them.
+
+    Jobs that no longer run are left out. Returns ``None`` if there are more than ``limit``.
+    """
+    jobs, unvisited = {root.id: root}, deque([root])
+    parents: dict[str, list[str]] = {root.id: []}
+    while unvisited:
+        parent = unvisited.popleft()
+        for child in reader.list_children(parent.id, limit + 1):
+            if child.status in {JobStatus.CANCELLED, JobStatus.RETIRED}:
+                continue
+            if child.id not in jobs:
+                jobs[child.id] = child
+                unvisited.append(child)
+            parents.setdefault(child.id, []).append(parent.id)
+        if len(jobs) > limit + 1:
+            return None
+    order = TopologicalSorter(parents).static_order()
+    return [(jobs[job_id], parents[job_id]) for job_id in order]
+
+
+def list_spans(child: Schedule, parent: Schedule, times: Sequence[Millis]) -> list[Span]:
+    """Return, for each of a parent's ascending periods, the time in which a child's need it."""
+    spans = [(time, parent.next_after(time) or MAX_INSTANT) for time in times]
+    if not times or not pairs_by_nominal_time(child, parent, times[0]):
+        return spans
+    return [_find_moved_span(child, parent, span) for span in spans]
+
+
+def _find_moved_span(child: Schedule, parent: Schedule, span: Span) -> Span:
+    """Return the span of the child's times that pair with a period by nominal time."""
+    start, end = span
+
+    def first_pairing_with(period: Millis) -> Millis:
+        low, high = max(0, period - MAX_MOVE), period + MAX_MOVE
+        while low < high:
+            middle = (low + high) // 2
+            time = child.next_after(middle - 1)
+            if time is not None and (paired_time(child, parent, time) or 0) < period:
+                low = time + 1
+            else:
+                high = middle
+        return low
+
+    return first_pairing_with(start), end if end == MAX_INSTANT else first_pairing_with(end)
+
+
+def is_within(spans: Sequence[Span], time: Millis) -> bool:
+    """Whether a child's period lies in one of a parent's ascending spans."""
+    position = bisect_right(spans, (time, MAX_INSTANT))
+    return position > 0 and time < spans[position - 1][1]

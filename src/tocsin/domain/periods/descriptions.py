@@ -1,0 +1,58 @@
+"""A period's state in words."""
+
+from collections.abc import Mapping
+
+from tocsin.domain.dependencies.waits import describe_unmet, name_parents
+from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.targets.description import one_line_cause
+
+_WORDS: Mapping[str, str] = {
+    Cause.EXPECTED: "Its run has not begun yet.",
+    Cause.SUCCEEDED: "A run succeeded.",
+    Cause.UNCONFIRMED: "The call may have reached the target, but its outcome is unknown.",
+    Cause.MISSED: "No report arrived within the grace period.",
+    Cause.CANCELLED: "Its run was cancelled.",
+    Cause.HISTORY_EXPIRED: "The history of this time has expired.",
+    Cause.SCHEDULE_CHANGED: "The job had another schedule at this time.",
+    Cause.BEFORE_CREATION: "This is before its creation.",
+    Cause.NOT_STARTED: "It starts when its first parent has succeeded.",
+    Cause.NO_RUN: "It has no run: the job was paused, or had another schedule.",
+    Reason.MISFIRE: "It was noticed too late, and the misfire policy skipped it.",
+    Reason.OVERLAP: "It was skipped because the previous run had not finished.",
+    Reason.QUEUE_FULL: "It was skipped because too many runs were queued.",
+    Reason.PAUSED: "A pause stopped it.",
+    Reason.DELETED: "The job was deleted.",
+    Reason.RETIRED: "The job was retired.",
+    Reason.CHANGED: "An edit of the job removed it.",
+    Reason.REPLACED: "The next run replaced it.",
+    Reason.REQUESTED: "A user skipped it.",
+    Reason.PURGED: "It was purged from its pool's queue.",
+    Reason.EXPIRED: "Its run expired while it waited for its pool.",
+    Reason.NOT_NEEDED: "It was not needed, because the original ran.",
+    Reason.SUPERSEDED: "Another run took its place, and did not finish.",
+}
+
+
+def describe_period(period: Period) -> str:
+    """Say in one sentence why a period has its state."""
+    run, reason = period.decided_by, period.reason
+    wait = None if run is None else run.parent_wait
+    is_done = period.state is PeriodState.DONE
+    if reason is Cause.RUNNING:
+        is_waiting = run is not None and run.state is State.PENDING
+        return "A run waits for its turn." if is_waiting else "A run is in progress."
+    if reason is Cause.WAITING:
+        return f"Its run waits for {describe_unmet(wait)}."
+    if reason is Cause.BLOCKED:
+        return f"Its run is blocked: it needs {name_parents(wait.blockers if wait else ())} first."
+    if reason is Reason.UPSTREAM:
+        return f"Its run gave up waiting for {describe_unmet(wait)}."
+    if reason is Cause.WINDOW:
+        return f"The window of a later run {'included' if is_done else 'includes'} it."
+    if reason is Cause.STANDBY:
+        return "A standby succeeded." if is_done else "A standby has not finished."
+    if reason is Cause.FAILED:
+        error = one_line_cause(run.attempts[-1].error) if run and run.attempts else None
+        return f"Its run failed: {error.removesuffix('.')}." if error else "Its run failed."
+    return _WORDS[reason]

@@ -1,0 +1,173 @@
+"""The grid of a chain: its jobs and monitors, by the periods of one of its jobs."""
+
+from collections import deque
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from graphlib import TopologicalSorter
+from typing import NamedTuple, TypeAlias
+
+from msgspec.structs import replace
+
+from tocsin.domain.dependencies.pairing import LinkedParent, period_schedule
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.chains import list_spans
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import BATCH, list_periods
+from tocsin.domain.periods.monitors import load_monitor_periods
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.schedule.nominal_times import paired_time
+from tocsin.domain.schedule.previous_time import newest_at_or_before
+
+MAX_ROWS = 50
+
+_MOST_URGENT_FIRST = (PeriodState.UNCERTAIN, PeriodState.OPEN, PeriodState.IN_PROGRESS)
+
+
+class Cell(NamedTuple):
+    """The period of a row in one column. Of several, it is the one that most needs attention."""
+
+    period: Period
+    periods: int = 1
+
+
+_Cells: TypeAlias = Sequence[Cell | None]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Row:
+    """A job or monitor with a cell for each column; ``None`` where it has no period."""
+
+    subject: Job | Monitor
+    parent_ids: Sequence[str]
+    cells: _Cells
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Grid:
+    """The columns, oldest first, and the rows, parents first."""
+
+    job: Job
+    columns: Sequence[PeriodKey]
+    rows: Sequence[Row]
+    more_rows: bool
+    next: PeriodKey | None
+    """The key before which older columns follow."""
+
+
+def build_grid(
+    reader: PeriodReader,
+    job: Job,
+    before: PeriodKey,
+    limit: int,
+    is_visible: Callable[[Job | Monitor], bool],
+) -> Grid:
+    """Build the grid of the visible jobs and monitors that are linked to a job, nearest first."""
+    page = list_periods(reader, job, 0, before, limit=limit)
+    own = [Cell(period) for period in reversed(page.items)]
+    subjects: dict[str, Job | Monitor] = {job.id: job}
+    cells: dict[str, _Cells] = {job.id: own}
+    unvisited, more = deque[Job | Monitor]([job]), False
+    while unvisited and not more:
+        known = unvisited.popleft()
+        for subject, link in _list_relatives(reader, known):
+            if subject.id in subjects or not is_visible(subject):
+                continue
+            if more := len(subjects) == MAX_ROWS:
+                break
+            subjects[subject.id] = subject
+            unvisited.append(subject)
+            if link is not None and isinstance(known, Job):
+                cells[subject.id] = _pair_parent(reader, known, cells[known.id], link)
+            elif isinstance(subject, Job):
+                cells[subject.id] = _pair_child(reader, known, cells[known.id], subject)
+    parents = {
+        subject.id: [link.id for link in reader.list_parents(subject) if link.id in subjects]
+        if isinstance(subject, Job)
+        else []
+        for subject in subjects.values()
+    }
+    rows = [
+        Row(subject=subjects[key], parent_ids=parents[key], cells=cells[key])
+        for key in TopologicalSorter(parents).static_order()
+    ]
+    columns = [cell.period.key for cell in own]
+    return Grid(job=job, columns=columns, rows=rows, more_rows=more, next=page.next)
+
+
+def _list_relatives(
+    reader: PeriodReader, subject: Job | Monitor
+) -> Iterator[tuple[Job | Monitor, LinkedParent | None]]:
+    """Yield the parents, each with its link, and then the children."""
+    for link in reader.list_parents(subject) if isinstance(subject, Job) else ():
+        if link.subject is not None:
+            yield link.subject, link
+    for child in reader.list_children(subject.id, MAX_ROWS):
+        yield child, None
+
+
+def _pair_parent(reader: PeriodReader, child: Job, cells: _Cells, parent: LinkedParent) -> _Cells:
+    """Return the parent's periods that a child's cells need."""
+    subject = parent.subject
+    assert subject is not None  # noqa: S101  # it is listed
+    schedule = period_schedule(subject)
+
+    def find_key(period: Period) -> PeriodKey | None:
+        need = next((need for need in period.needs if need.id == parent.id), None)
+        if need is not None and need.period is not None and need.since is None:
+            return PeriodKey(need.period, need.trigger_id)
+        if schedule is None or period.key.trigger_id:
+            return None
+        time = paired_time(child.spec.schedule, schedule, period.key.time)
+        return None if time is None else PeriodKey(time)
+
+    keys = [cell and find_key(cell.period) for cell in cells]
+    if isinstance(subject, Job):
+        return _fill(keys, reader.load_periods(subject, set(filter(None, keys)), for_children=True))
+    found = load_monitor_periods(reader, parent, sorted({key.time for key in keys if key}))
+    return _fill(keys, {period.key: period for period in found.values()})
+
+
+def _pair_child(reader: PeriodReader, parent: Job | Monitor, cells: _Cells, child: Job) -> _Cells:
+    """Return a child's periods that need its parent's cells."""
+    keys = [cell and cell.period.key._replace(variant="") for cell in cells]
+    own, schedule = child.spec.schedule, period_schedule(parent)
+    if schedule is not None:
+        keys = [key if key and key.is_regular else None for key in keys]
+    if own.is_on_demand or (schedule is not None and own == replace(schedule, jitter=own.jitter)):
+        return _fill(keys, reader.load_periods(child, set(filter(None, keys))))
+    times = sorted({key.time for key in keys if key})
+    if schedule is None or not times:
+        return [None] * len(keys)
+    spans = {
+        time: (start, min(end, reader.now + 1))
+        for time, (start, end) in zip(times, list_spans(own, schedule, times), strict=True)
+    }
+    # Of a frequent child, only the newest period of each span and the unsettled ones are read.
+    newest = {time: newest_at_or_before(own, end - 1) or 0 for time, (_, end) in spans.items()}
+    first, last = spans[times[0]][0], spans[times[-1]][1] - 1
+    troubled = reader.find_keys(child, first, last, limit=BATCH, unsettled=True).keys
+    wanted = {key for key in (*troubled, *map(PeriodKey, newest.values())) if key.is_regular}
+    periods = sorted(reader.load_periods(child, wanted).values(), key=_urgency)
+
+    def find_cell(time: Millis) -> Cell | None:
+        start, end = spans[time]
+        period = next((period for period in periods if start <= period.key.time < end), None)
+        return Cell(period, max(1, own.count(start, end))) if period and _is_shown(period) else None
+
+    return [key and find_cell(key.time) for key in keys]
+
+
+def _urgency(period: Period) -> tuple[int, Millis]:
+    states = _MOST_URGENT_FIRST
+    return states.index(period.state) if period.state in states else len(states), -period.key.time
+
+
+def _fill(keys: Sequence[PeriodKey | None], periods: Mapping[PeriodKey, Period]) -> _Cells:
+    return [Cell(periods[key]) if key and _is_shown(periods[key]) else None for key in keys]
+
+
+def _is_shown(period: Period) -> bool:
+    return period.reason not in {Cause.NOT_STARTED, Cause.BEFORE_CREATION}

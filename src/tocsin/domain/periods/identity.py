@@ -1,0 +1,76 @@
+"""Which period a run belongs to."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping
+from hashlib import blake2b
+from typing import NamedTuple
+
+from tocsin.domain.executions.model import Execution, TriggerKind, execution_id, fire_time_from_id
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import JobSpec
+from tocsin.domain.jobs.parameters import with_defaults
+
+
+class PeriodKey(NamedTuple):
+    """The identity of one of a job's periods."""
+
+    time: Millis
+    """The fire time that the target receives."""
+    trigger_id: str = ""
+    """The execution of the trigger that began it. Unscheduled children inherit it."""
+    variant: str = ""
+    """Separates the runs with a custom body or parameters from the others for that time."""
+
+    @property
+    def is_regular(self) -> bool:
+        """Whether the time alone identifies the period."""
+        return not (self.trigger_id or self.variant)
+
+    def first_run_ids(self, job_id: str) -> tuple[str, ...]:
+        """Return the ids that the run which began the period can have."""
+        own = execution_id(job_id, self.time, self.trigger_id)
+        return (own, self.trigger_id) if self.trigger_id else (own,)
+
+
+def params_variant(spec: JobSpec, params: Mapping[str, str] | None) -> str:
+    """Return the variant of the periods with some parameters; empty for the job's defaults."""
+    defaults = with_defaults(spec.params, None)
+    custom = sorted(with_defaults(spec.params, params).items() - defaults.items())
+    return blake2b(repr(custom).encode(), digest_size=8).hexdigest() if custom else ""
+
+
+def find_trigger_id(run: Execution) -> str:
+    """Return the ``trigger_id`` of a run's period."""
+    if run.context is not None and run.context.trigger_id:
+        return run.context.trigger_id
+    if run.retry_of is None:
+        return run.id if run.trigger is TriggerKind.MANUAL and not run.original_fire_time else ""
+    # Retries before format 5 have no such context, but a trigger's id contains its period.
+    time = run.logical_time
+    is_first = fire_time_from_id(run.retry_of) == time
+    return run.retry_of if is_first and run.retry_of != execution_id(run.job_id, time) else ""
+
+
+def period_key(spec: JobSpec, run: Execution, first: Execution | None = None) -> PeriodKey:
+    """Return the key of a run's period. ``first`` is the earliest known run that it repeats."""
+    first = first or run
+    time = run.original_fire_time or first.logical_time
+    trigger_id = find_trigger_id(first)
+    if trigger_id or not first.is_custom:
+        return PeriodKey(time, trigger_id)
+    if first.input is not None:
+        return PeriodKey(time, variant=first.retry_of or first.id)
+    return PeriodKey(time, variant=params_variant(spec, (first.context or NO_CONTEXT).params))
+
+
+def group_by_period(spec: JobSpec, runs: Iterable[Execution]) -> dict[PeriodKey, list[Execution]]:
+    """Sort a job's runs into their periods. A repeat stays with the run that it repeats."""
+    by_id = {run.id: run for run in runs}
+    groups = defaultdict(list)
+    for run in by_id.values():
+        first = run
+        while first.retry_of in by_id:
+            first = by_id[first.retry_of]
+        groups[period_key(spec, run, first)].append(run)
+    return groups

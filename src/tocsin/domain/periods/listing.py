@@ -1,0 +1,103 @@
+"""Finding a job's periods: those of its schedule, and those that only its executions show."""
+
+from collections.abc import Collection, Iterator
+from typing import NamedTuple
+
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.schedule import Schedule
+
+UNSETTLED = frozenset({PeriodState.IN_PROGRESS, PeriodState.OPEN, PeriodState.UNCERTAIN})
+"""The states that a period can have only because of a run without success."""
+
+BATCH = 1_000
+
+MAX_BATCHES = 100
+"""A search for unsettled periods reads at most this many batches of unsuccessful runs."""
+
+LISTED_BATCHES = 3
+"""A page of a list examines at most this many batches, and may then be short."""
+
+
+class PeriodPage(NamedTuple):
+    """Some periods, newest first."""
+
+    items: list[Period]
+    next: PeriodKey | None
+    """The key before which the list continues."""
+
+
+def list_periods(
+    reader: PeriodReader,
+    job: Job,
+    first: Millis,
+    before: PeriodKey,
+    *,
+    limit: int,
+    states: Collection[PeriodState] = (),
+) -> PeriodPage:
+    """List the periods from a time on and before a key, in some states or in all."""
+    only_unsettled = bool(states) and UNSETTLED.issuperset(states)
+    size = BATCH if states else limit + 1
+    batches = _read_batches(reader, job, first, before, size, unsettled=only_unsettled)
+    items: list[Period] = []
+    for number, (periods, following) in enumerate(batches, 1):
+        # The times that a new schedule would have had in the past are not worth a line each.
+        items += (
+            period
+            for period in periods
+            if (period.state in states if states else period.reason is not Cause.SCHEDULE_CHANGED)
+        )
+        if len(items) > limit:
+            return PeriodPage(items[:limit], items[limit - 1].key)
+        if number == LISTED_BATCHES:
+            return PeriodPage(items, following)
+    return PeriodPage(items, None)
+
+
+def find_unsettled(
+    reader: PeriodReader, job: Job, first: Millis, last: Millis, limit: int
+) -> tuple[list[Period], bool]:
+    """Return the newest unsettled periods in ``[first, last]``, and whether these are all."""
+    found: list[Period] = []
+    batches = _read_batches(reader, job, first, PeriodKey(last + 1), BATCH, unsettled=True)
+    for number, (periods, following) in enumerate(batches, 1):
+        found += (period for period in periods if period.state in UNSETTLED and period.runs)
+        if len(found) > limit or (number == MAX_BATCHES and following):
+            return found[:limit], False
+    return found, True
+
+
+def _read_batches(
+    reader: PeriodReader, job: Job, first: Millis, before: PeriodKey, size: int, *, unsettled: bool
+) -> Iterator[tuple[list[Period], PeriodKey | None]]:
+    """Yield periods, newest first, and with each batch the key before which the next begins."""
+    while True:
+        last = before.time - before.is_regular
+        keys, reached = reader.find_keys(job, first, last, limit=size, unsettled=unsettled)
+        if not unsettled:
+            since = max(reached, job.created_at)
+            times = list_newest_times(job.spec.schedule, since, min(last, reader.now), size)
+            reached = times[0] if len(times) == size else reached
+            keys.update(map(PeriodKey, times))
+        wanted = sorted((key for key in keys if key.time >= reached and key < before), reverse=True)
+        before = PeriodKey(reached)
+        yield list(reader.load_periods(job, wanted).values()), before if reached > first else None
+        if reached <= first:
+            return
+
+
+def list_newest_times(schedule: Schedule, first: Millis, last: Millis, limit: int) -> list[Millis]:
+    """List the newest fire times in ``[first, last]``, oldest first."""
+    if first > last:
+        return []
+    start, span = first, limit * SECOND
+    while last - span > first:
+        if schedule.count(last - span, last + 1) >= limit:
+            start = last - span
+            break
+        span *= 4
+    return list(schedule.between(start, last + 1)[-limit:])

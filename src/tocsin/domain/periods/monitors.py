@@ -1,0 +1,107 @@
+"""The state of a monitor's periods, which its reports and its standbys decide."""
+
+from collections.abc import Sequence
+
+from tocsin.domain.dependencies.pairing import LinkedParent, find_standby_time, period_of_run
+from tocsin.domain.executions.model import Reason
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.monitors.deadlines import miss_deadline
+from tocsin.domain.monitors.due_times import run_deadline
+from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.reader import MonitorRecord, PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+
+MAX_CHILDREN = 1_000
+"""How many of a monitor's children are searched for standbys."""
+
+
+def list_standbys(reader: PeriodReader, monitor: Monitor) -> list[Job]:
+    """Return the jobs that run when a monitor misses a run."""
+    return [
+        job
+        for job in reader.list_children(monitor.id, MAX_CHILDREN)
+        if job.status not in {JobStatus.CANCELLED, JobStatus.RETIRED}
+        and any(entry.standby and entry.name == monitor.name for entry in job.spec.after)
+    ]
+
+
+def load_monitor_periods(
+    reader: PeriodReader, parent: LinkedParent, times: Sequence[Millis]
+) -> dict[Millis, Period]:
+    """Return the periods of a monitor with fixed times."""
+    if not times:
+        return {}
+    record = reader.load_monitor_record(parent, min(times), max(times))
+    return {
+        time: _with_standbys(reader, parent, _derive(reader, parent, time, record))
+        for time in times
+    }
+
+
+def _derive(
+    reader: PeriodReader, parent: LinkedParent, time: Millis, record: MonitorRecord
+) -> Period:
+    monitor, state = parent.subject, parent.state
+    assert isinstance(monitor, Monitor)  # noqa: S101  # it has fixed times
+    assert state is not None  # noqa: S101
+    spec = monitor.spec
+
+    def period(
+        found: PeriodState, reason: Cause | Reason, check_at: Millis | None = None
+    ) -> Period:
+        return Period(key=PeriodKey(time), state=found, reason=reason, check_at=check_at)
+
+    if record.results.get(time):
+        return period(PeriodState.DONE, Cause.SUCCEEDED)
+    deadlines = [
+        run_deadline(spec, run)
+        for run in state.runs
+        if not run.expired and (period_of_run(spec, run.last_start) or 0) <= time
+    ]
+    if deadlines and (max(deadlines) > reader.now or not reader.deadlines_apply()):
+        return period(PeriodState.IN_PROGRESS, Cause.RUNNING, max(deadlines))
+    if state.health is Health.PAUSED and state.since <= miss_deadline(spec, time, ()):
+        return period(PeriodState.DROPPED, Reason.PAUSED)
+    if time in record.results:
+        return period(PeriodState.OPEN, Cause.FAILED)
+    if time < monitor.created_at:
+        return period(PeriodState.DROPPED, Cause.BEFORE_CREATION)
+    if time < record.complete_since:
+        return period(PeriodState.UNKNOWN, Cause.HISTORY_EXPIRED)
+    deadline = miss_deadline(spec, time, reader.list_outages())
+    if deadline > reader.now or not reader.deadlines_apply():
+        return period(PeriodState.IN_PROGRESS, Cause.EXPECTED, deadline)
+    return period(PeriodState.OPEN, Cause.MISSED)
+
+
+def _with_standbys(reader: PeriodReader, parent: LinkedParent, own: Period) -> Period:
+    """A period is done if all its standbys succeeded, and in progress until they have ended."""
+    monitor = parent.subject
+    if (
+        own.state is PeriodState.DONE
+        or not isinstance(monitor, Monitor)
+        or not monitor.spec.schedule
+    ):
+        return own
+    periods: list[Period] = []
+    for job in list_standbys(reader, monitor):
+        time = find_standby_time(job.spec.schedule, monitor.spec.schedule, own.key.time)
+        if time is not None:
+            periods += reader.load_periods(job, [PeriodKey(time)], for_children=True).values()
+    if periods and all(period.state is PeriodState.DONE for period in periods):
+        state, deciding = PeriodState.DONE, periods[0]
+    elif busy := [period for period in periods if period.state is PeriodState.IN_PROGRESS]:
+        state, deciding = PeriodState.IN_PROGRESS, busy[0]
+    else:
+        return own
+    if state is own.state:
+        return own
+    return Period(
+        key=own.key,
+        state=state,
+        reason=Cause.STANDBY,
+        decided_by=deciding.decided_by,
+        check_at=deciding.check_at,
+    )

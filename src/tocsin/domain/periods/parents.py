@@ -1,0 +1,225 @@
+"""Whether a job's parents have done what one of its periods needs."""
+
+from collections.abc import Sequence
+from enum import Enum, auto
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.dependencies.model import Need
+from tocsin.domain.dependencies.pairing import LinkedParent, find_need, period_schedule
+from tocsin.domain.executions.model import Reason
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.deadlines import miss_deadline
+from tocsin.domain.monitors.due_times import run_deadline
+from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.monitors import list_standbys, load_monitor_periods
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+
+MAX_DEPTH = 50
+"""How far up a chain the cause of a wait is followed."""
+
+
+class Standing(Enum):
+    """Where a need stands."""
+
+    MET = auto()
+    PENDING = auto()
+    """The parent's period is in progress."""
+    BLOCKED = auto()
+    """It is neither done nor in progress."""
+    AWAITED = auto()
+    """No particular period is needed, so only the job's ``wait`` ends the wait."""
+    NOT_NEEDED = auto()
+    """The original of a standby has run."""
+
+
+class CheckedNeed(NamedTuple):
+    """A need with its parent, and that parent's period if a particular one is needed."""
+
+    need: Need
+    parent: LinkedParent
+    standing: Standing
+    period: Period | None = None
+    check_at: Millis | None = None
+    """When time alone may change the standing."""
+
+
+def needs_parents(job: Job, period: Period) -> bool:
+    """Whether a period depends on the job's parents. That of its own trigger does not."""
+    if not job.spec.after:
+        return False
+    if period.key.trigger_id or job.spec.schedule.is_on_demand:
+        return bool(period.origin or period.needs) or period.reason is Cause.NOT_STARTED
+    return True
+
+
+def check_parents(
+    reader: PeriodReader, job: Job, key: PeriodKey, origin: str | None, recorded: Sequence[Need]
+) -> list[CheckedNeed]:
+    """Pair a period with each parent, given what its runs have ``recorded``; check the needs."""
+    earlier = {need.id: need for need in recorded}
+    checked = []
+    for position, parent in enumerate(reader.list_parents(job)[: len(job.spec.after)]):
+        before = earlier.get(parent.id)
+        need = find_need(job, position, parent, key.time)
+        if before is not None and _is_final(before, parent):
+            need = replace(before, name=need.name)
+        elif origin is not None and not need.standby:
+            need = _pair_inherited(reader, job, need, parent, (origin, key))
+        same = before is not None and before.met and before.same_period(need)
+        found = _check(reader, need, parent, was_met=same)
+        flags = {
+            "met": found.standing is Standing.MET,
+            "blocked": found.standing is Standing.BLOCKED,
+        }
+        checked.append(found._replace(need=replace(need, **flags)))
+    return checked
+
+
+def check_period(reader: PeriodReader, job: Job, period: Period) -> list[CheckedNeed]:
+    """Check the needs of a stored period; there are none unless it ``needs_parents``."""
+    if not needs_parents(job, period):
+        return []
+    return check_parents(reader, job, period.key, period.origin, period.needs)
+
+
+def is_stuck(reader: PeriodReader, checked: CheckedNeed, depth: int = MAX_DEPTH) -> bool:
+    """Whether a need stays unmet unless somebody acts, here or further up the chain."""
+    if checked.standing is not Standing.PENDING:
+        return checked.standing is not Standing.MET
+    job, period = checked.parent.subject, checked.period
+    if not (depth and isinstance(job, Job) and period and period.awaits_parents):
+        return False
+    return any(
+        need.standing is not Standing.NOT_NEEDED and is_stuck(reader, need, depth - 1)
+        for need in check_period(reader, job, period)
+    )
+
+
+def _is_final(recorded: Need, parent: LinkedParent) -> bool:
+    """Whether a need stays as recorded: rescheduling a job does not pair a due period anew."""
+    was_due = (recorded.period or 0) <= (parent.rescheduled_at or -1)
+    return recorded.after is not None or (was_due and isinstance(parent.subject, Job))
+
+
+def _pair_inherited(
+    reader: PeriodReader, job: Job, need: Need, parent: LinkedParent, source: tuple[str, PeriodKey]
+) -> Need:
+    """Pair a period that began at an unscheduled ancestor; ``source`` is its id and that period."""
+    subject, (origin, key) = parent.subject, source
+    if subject is None or period_schedule(subject) is not None:
+        return need
+    if not _descends_from(reader, parent, origin):
+        return replace(need, since=key.time, after=reader.last_start(job) or job.created_at)
+    if isinstance(subject, Monitor):
+        return replace(need, since=key.time)
+    return replace(need, period=key.time, trigger_id=key.trigger_id, since=None)
+
+
+def _find_leader(reader: PeriodReader, job: Job | Monitor | None) -> LinkedParent | None:
+    """Return the parent from which an unscheduled job inherits its periods."""
+    if not isinstance(job, Job) or not job.spec.schedule.is_on_demand or not job.spec.after:
+        return None
+    return next(iter(reader.list_parents(job)), None)
+
+
+def _descends_from(reader: PeriodReader, parent: LinkedParent | None, origin: str) -> bool:
+    while parent is not None and parent.id != origin:
+        parent = _find_leader(reader, parent.subject)
+    return parent is not None
+
+
+def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: bool) -> CheckedNeed:
+    if parent.subject is None or (need.period is None and need.since is None):
+        return CheckedNeed(need, parent, Standing.AWAITED)
+    if need.standby:
+        return _check_standby(reader, need, parent)
+    period = None if need.period is None else _load_period(reader, parent, need)
+    if period is not None and period.state is PeriodState.DONE:
+        return CheckedNeed(need, parent, Standing.MET, period)
+    if period is None or need.since is not None:
+        is_met = was_met or reader.has_result(parent, need) or _has_stood_in(reader, parent, need)
+        return CheckedNeed(need, parent, Standing.MET if is_met else Standing.AWAITED)
+    if period.state is PeriodState.UNKNOWN and (was_met or reader.has_result(parent, need)):
+        return CheckedNeed(need, parent, Standing.MET, period)
+    if period.reason is Reason.NOT_NEEDED:
+        return CheckedNeed(need, parent, Standing.NOT_NEEDED, period)
+    if period.state is PeriodState.IN_PROGRESS or _will_start(reader, parent, period):
+        return CheckedNeed(need, parent, Standing.PENDING, period, period.check_at)
+    return CheckedNeed(need, parent, Standing.BLOCKED, period)
+
+
+def _load_period(reader: PeriodReader, parent: LinkedParent, need: Need) -> Period | None:
+    subject, key = parent.subject, PeriodKey(need.period or 0, need.trigger_id)
+    if isinstance(subject, Job):
+        return reader.load_periods(subject, [key], for_children=True)[key]
+    return load_monitor_periods(reader, parent, [key.time])[key.time]
+
+
+def _will_start(reader: PeriodReader, parent: LinkedParent, period: Period) -> bool:
+    """Whether an inherited period has no run only because an ancestor's is still in progress."""
+    leader: LinkedParent | None = parent
+    while period.reason is Cause.NOT_STARTED and leader is not None:
+        leader = _find_leader(reader, leader.subject)
+        if leader is not None and isinstance(job := leader.subject, Job):
+            period = reader.load_periods(job, [period.key], for_children=True)[period.key]
+    return period.state is PeriodState.IN_PROGRESS
+
+
+def _has_stood_in(reader: PeriodReader, parent: LinkedParent, need: Need) -> bool:
+    """Whether all standbys of a monitor have a success that a need accepts."""
+    standbys = list_standbys(reader, parent.subject) if isinstance(parent.subject, Monitor) else ()
+    return bool(standbys) and all(
+        reader.has_result(LinkedParent(kind=SubjectKind.JOB, id=job.id, subject=job), need)
+        for job in standbys
+    )
+
+
+def _check_standby(reader: PeriodReader, need: Need, parent: LinkedParent) -> CheckedNeed:
+    """A standby's need is met when its monitor has missed the run."""
+    missed_at = _find_miss_deadline(reader, parent, need)
+    is_missed = missed_at is not None and missed_at <= reader.now and reader.deadlines_apply()
+    has_run = reader.has_result(parent, need) or (
+        need.period is not None
+        and need.period in reader.load_monitor_record(parent, need.period, need.period).results
+    )
+    if has_run or (is_missed and _is_excused(parent, need, missed_at or 0, reader.now)):
+        standing = Standing.NOT_NEEDED
+    elif missed_at is None:
+        standing = Standing.AWAITED
+    else:
+        standing = Standing.MET if is_missed else Standing.PENDING
+    return CheckedNeed(need, parent, standing, check_at=missed_at)
+
+
+def _find_miss_deadline(reader: PeriodReader, parent: LinkedParent, need: Need) -> Millis | None:
+    """Return when a monitor's run counts as missed; ``None`` while the monitor cannot tell."""
+    monitor, state = parent.subject, parent.state
+    if not isinstance(monitor, Monitor) or state is None or state.health is Health.PAUSED:
+        return None
+    if (schedule := monitor.spec.schedule) is None:
+        return None
+    if (due := need.period) is None:
+        due = need.since or 0
+        if schedule.interval and state.due_at is not None:
+            due += (state.due_at - due) % schedule.interval
+    return miss_deadline(monitor.spec, due, reader.list_outages())
+
+
+def _is_excused(parent: LinkedParent, need: Need, missed_at: Millis, now: Millis) -> bool:
+    """Whether a monitor expected no run: it was not scheduled then, or an earlier run goes on."""
+    monitor, state = parent.subject, parent.state
+    assert isinstance(monitor, Monitor)  # noqa: S101  # it has a deadline
+    assert state is not None  # noqa: S101
+    valid_from = parent.rescheduled_at or monitor.created_at
+    if need.period is not None and parent.last_period != need.period < valid_from:
+        return True
+    return any(
+        not run.expired and run.started_at <= missed_at and run_deadline(monitor.spec, run) > now
+        for run in state.runs
+    )

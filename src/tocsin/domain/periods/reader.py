@@ -1,0 +1,87 @@
+"""What decisions about periods may read. The store implements this within one transaction."""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import NamedTuple, Protocol
+
+from tocsin.domain.dependencies.model import Need
+from tocsin.domain.dependencies.pairing import LinkedParent
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.state import Outage
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.state import Period
+
+
+class KeyPage(NamedTuple):
+    """The newest periods of a range that have executions."""
+
+    keys: set[PeriodKey]
+    first: Millis
+    """The time from which no period is missing."""
+
+
+class MonitorRecord(NamedTuple):
+    """What a monitor's stored reports say about its periods."""
+
+    results: Mapping[Millis, bool]
+    """The periods that had a run, and whether it succeeded."""
+    complete_since: Millis
+    """Earlier reports have been deleted."""
+
+
+class PeriodReader(Protocol):
+    """The stored facts about periods, as they are at ``now``."""
+
+    now: Millis
+
+    def load_periods(
+        self, job: Job, keys: Collection[PeriodKey], *, for_children: bool = False
+    ) -> dict[PeriodKey, Period]:
+        """Return a job's periods.
+
+        With ``for_children``, a period includes the custom runs for its time that children accept.
+        """
+
+    def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:
+        """Return the period of each of a job's stored executions, by id."""
+
+    def find_keys(
+        self, job: Job, first: Millis, last: Millis, *, limit: int, unsettled: bool = False
+    ) -> KeyPage:
+        """Find the newest periods with executions in ``[first, last]``, from about ``limit`` rows.
+
+        With ``unsettled``, periods that cannot be in progress, open or uncertain may be left out.
+        """
+
+    def load_execution(self, execution_id: str) -> Execution | None:
+        """Return an execution with its body."""
+
+    def first_unplanned(self, job: Job) -> Millis | None:
+        """Return the fire time of a job's timer."""
+
+    def last_start(self, job: Job) -> Millis | None:
+        """Return when a job's newest run that got past its parents was due."""
+
+    def require_history(self, first: Millis) -> None:
+        """Raise ``Conflict`` while a migration has executions from that time on out of sight."""
+
+    def list_parents(self, job: Job) -> Sequence[LinkedParent]:
+        """Return a job's parents in the order of ``after``."""
+
+    def list_children(self, parent_id: str, limit: int) -> Sequence[Job]:
+        """Return the first children of a job or monitor."""
+
+    def has_result(self, parent: LinkedParent, need: Need) -> bool:
+        """Whether a parent's newest results include one that a need accepts."""
+
+    def load_monitor_record(
+        self, parent: LinkedParent, first: Millis, last: Millis
+    ) -> MonitorRecord:
+        """Return the results of a monitor with fixed times for ``[first, last]``."""
+
+    def list_outages(self) -> Sequence[Outage]:
+        """Return Tocsin's recent outages."""
+
+    def deadlines_apply(self) -> bool:
+        """Return false while results may arrive that an outage of Tocsin has delayed."""

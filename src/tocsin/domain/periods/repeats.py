@@ -1,0 +1,135 @@
+"""Running a period again: which periods a retry takes, and what the new run keeps."""
+
+from collections import defaultdict
+from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
+
+from tocsin.domain.claims.misfire_and_overlap import fire_times_until, range_matches_schedule
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.run_context import NO_CONTEXT, RunContext, update_context
+from tocsin.domain.executions.since_windows import window_includes
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+
+_NOT_MISSED = frozenset(
+    {
+        Reason.PAUSED,
+        Reason.DELETED,
+        Reason.RETIRED,
+        Reason.CHANGED,
+        Reason.PURGED,
+        Reason.NOT_NEEDED,
+        Reason.SUPERSEDED,
+    }
+)
+
+
+class Repeat(NamedTuple):
+    """A period that a user asks to run again, and the finished execution to retry."""
+
+    execution: Execution
+    period: Period
+
+
+def find_repeats(
+    reader: PeriodReader, finished: Iterable[Execution], jobs: Mapping[str, Job]
+) -> list[Repeat]:
+    """Return the periods of finished executions, oldest first and each once.
+
+    A skipped range has a period for each fire time, or none if ``is_range_lost``.
+    """
+    by_job = defaultdict(list)
+    for run in sorted(finished, key=lambda run: run.finished_at or 0):
+        by_job[run.job_id].append(run)
+    found = []
+    for job_id, runs in by_job.items():
+        job = jobs[job_id]
+        keys = reader.find_periods_of(job, runs)
+        newest = {
+            key: run
+            for run in runs
+            for key in (_skipped_keys(run, job) if run.skipped_count else [keys[run.id]])
+        }
+        found += [
+            Repeat(newest[key], period) for key, period in reader.load_periods(job, newest).items()
+        ]
+    return sorted(found, key=lambda repeat: (repeat.period.key, repeat.execution.job_id))
+
+
+def select_undone(repeats: Sequence[Repeat]) -> list[Repeat]:
+    """Leave out the periods that are done or in progress, or in the window of a later repeat."""
+    windows: dict[str, Execution] = {}
+    selected = []
+    for repeat in reversed(repeats):
+        run, period = repeat
+        wider = windows.get(run.job_id)
+        is_inside = (
+            wider is not None and not run.is_custom and window_includes(wider, period.key.time)
+        )
+        if is_inside or find_covering_run(period) is not None:
+            continue
+        selected.append(repeat)
+        if not run.is_custom and run.context is not None and run.context.since is not None:
+            windows[run.job_id] = run
+    return selected[::-1]
+
+
+def find_covering_run(period: Period) -> Execution | None:
+    """Return the run because of which a bulk retry leaves a period out."""
+    is_covered = period.state in {PeriodState.DONE, PeriodState.IN_PROGRESS}
+    return period.decided_by if is_covered else None
+
+
+def find_duplicate_run(before: Execution, period: Period) -> Execution | None:
+    """Return the run that a single retry would duplicate: it is under way, or has succeeded since.
+
+    The retry takes the place of a run that waits for parents.
+    """
+    if period.reason is Cause.RUNNING:
+        return period.decided_by
+    if before.state is State.SUCCEEDED or period.reason is not Cause.SUCCEEDED:
+        return None
+    run = period.decided_by
+    is_later = run is not None and (run.finished_at or 0) >= (before.finished_at or 0)
+    return run if run is not None and is_later and run.id != before.retry_of else None
+
+
+def repeat_context(before: Execution, period: Period) -> RunContext | None:
+    """Return what a new run of a period keeps from an earlier one."""
+    context, key = before.context or NO_CONTEXT, period.key
+    return update_context(
+        context,
+        wait=None,
+        covers=None,
+        trigger_id=key.trigger_id,
+        origin=period.origin,
+        partial=context.partial and not key.is_regular,
+        # The period stays the usual one, even if a default has been edited since.
+        for_children=context.for_children or (key.is_regular and bool(context.params)),
+    )
+
+
+def is_range_lost(execution: Execution, job: Job) -> bool:
+    """Whether the fire times of a skipped range are unknown, because the schedule has changed."""
+    count, last = execution.skipped_count, execution.skipped_until
+    if count is None or last is None:
+        return False
+    return not range_matches_schedule(job, execution.fire_time, last, count)
+
+
+def is_missed_run(execution: Execution) -> bool:
+    """Whether a scheduled run was skipped or cancelled although the job was meant to run then."""
+    if execution.trigger is not TriggerKind.SCHEDULE or execution.reason in _NOT_MISSED:
+        return False
+    if execution.state is State.SKIPPED:
+        return execution.reason is not Reason.REQUESTED
+    return execution.state is State.CANCELLED
+
+
+def _skipped_keys(execution: Execution, job: Job) -> list[PeriodKey]:
+    if is_range_lost(execution, job):
+        return []
+    last, count = execution.skipped_until or 0, execution.skipped_count or 1
+    return list(map(PeriodKey, fire_times_until(job, execution.fire_time, last, limit=count)))

@@ -1,0 +1,199 @@
+"""The state of a period: the one answer to whether a piece of work has been done."""
+
+from collections.abc import Sequence
+from enum import StrEnum
+
+from tocsin.domain.dependencies.model import Need
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.value import Value
+
+
+class PeriodState(StrEnum):
+    """The state of a period. The first that applies counts."""
+
+    IN_PROGRESS = "in_progress"
+    DONE = "done"
+    UNCERTAIN = "uncertain"
+    OPEN = "open"
+    WAIVED = "waived"
+    UNKNOWN = "unknown"
+    DROPPED = "dropped"
+
+
+class Cause(StrEnum):
+    """Why a period has its state, where the ``Reason`` of a run does not say."""
+
+    RUNNING = "running"
+    WAITING = "waiting"
+    BLOCKED = "blocked"
+    EXPECTED = "expected"
+    SUCCEEDED = "succeeded"
+    WINDOW = "window"
+    STANDBY = "standby"
+    UNCONFIRMED = "unconfirmed"
+    FAILED = "failed"
+    MISSED = "missed"
+    CANCELLED = "cancelled"
+    HISTORY_EXPIRED = "history_expired"
+    SCHEDULE_CHANGED = "schedule_changed"
+    BEFORE_CREATION = "before_creation"
+    NOT_STARTED = "not_started"
+    NO_RUN = "no_run"
+
+
+class Evidence(Value, frozen=True, kw_only=True):
+    """What is stored about one period of a job."""
+
+    runs: Sequence[Execution] = ()
+    """Its own executions, and a skipped range that includes it."""
+    windows: Sequence[Execution] = ()
+    """The unfinished and successful runs of other periods whose windows include it."""
+    unplanned: bool = False
+    """Whether the schedule has yet to create its run."""
+    expired: bool = False
+    """Whether retention may have deleted a success for its time."""
+    rescheduled: bool = False
+    """Whether the job ran around its time under another schedule."""
+
+
+class Period(Value, frozen=True, kw_only=True):
+    """A period with its state."""
+
+    key: PeriodKey
+    state: PeriodState
+    reason: Cause | Reason
+    runs: Sequence[Execution] = ()
+    """Its executions, newest first. Successful ones have no attempts, and none has its body."""
+    decided_by: Execution | None = None
+    """The execution that gives it its state. With a window or a standby, that is none of them."""
+    check_at: Millis | None = None
+    """When its state may change although no run has ended."""
+
+    @property
+    def awaits_parents(self) -> bool:
+        """Whether it is in progress only because a run waits for its parents."""
+        return self.reason is Cause.WAITING or self.reason is Cause.BLOCKED
+
+    @property
+    def needs(self) -> tuple[Need, ...]:
+        """What its latest run that was paired with parents needed from them."""
+        waits = (run.parent_wait for run in self.runs)
+        return next((wait.needs for wait in waits if wait and wait.needs), ())
+
+    @property
+    def origin(self) -> str | None:
+        """The id of the unscheduled job or monitor from which it was inherited."""
+        contexts = (run.context for run in self.runs)
+        return next((context.origin for context in contexts if context and context.origin), None)
+
+
+_NO_RESPONSE = frozenset(
+    {
+        ErrorKind.TIMEOUT,
+        ErrorKind.CONNECTION,
+        ErrorKind.PROTOCOL,
+        ErrorKind.CANCELLED,
+        ErrorKind.LOST,
+        ErrorKind.RUNNER_LOST,
+    }
+)
+
+
+def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
+    """Return the state of a job's period."""
+    runs = sorted(evidence.runs, key=_creation_order, reverse=True)
+    state, reason, run = _find_state(job, key, runs, evidence)
+    return Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
+
+
+def _find_state(
+    job: Job, key: PeriodKey, runs: Sequence[Execution], evidence: Evidence
+) -> tuple[PeriodState, Cause | Reason, Execution | None]:
+    if live := [run for run in runs if run.live]:
+        run = min(live, key=lambda run: run.awaits_parents)
+        return PeriodState.IN_PROGRESS, _describe_progress(run), run
+    if evidence.unplanned and not runs:
+        if key.time == job.skipped_fire_at:
+            return PeriodState.WAIVED, Reason.REQUESTED, None
+        return PeriodState.IN_PROGRESS, Cause.EXPECTED, None
+
+    ended = [*runs, *(run for run in evidence.windows if not run.live)]
+    ended.sort(key=_creation_order, reverse=True)
+    success = next((run for run in ended if run.state is State.SUCCEEDED), None)
+    later = ended if success is None else ended[: ended.index(success)]
+    if success is not None and not any(map(has_failed, later)):
+        return PeriodState.DONE, Cause.SUCCEEDED if success in runs else Cause.WINDOW, success
+    if window := next((run for run in evidence.windows if run.live), None):
+        return PeriodState.IN_PROGRESS, Cause.WINDOW, window
+    return _find_undone_state(job, key, runs, later, evidence)
+
+
+def _find_undone_state(
+    job: Job,
+    key: PeriodKey,
+    runs: Sequence[Execution],
+    later: Sequence[Execution],
+    evidence: Evidence,
+) -> tuple[PeriodState, Cause | Reason, Execution | None]:
+    """``later`` are the runs since the last success, newest first."""
+    if doubtful := next((run for run in later if _has_unknown_outcome(job, run)), None):
+        return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, doubtful
+
+    # Without its first run, only a failure proves that no deleted success still counts.
+    is_complete = not evidence.expired or any(run.original_fire_time is None for run in runs)
+    for run in later:
+        if run.state is State.FAILED:
+            return PeriodState.OPEN, Cause.FAILED, run
+        if has_failed(run) or (is_complete and has_given_up(job, run)):
+            return PeriodState.OPEN, run.reason or Cause.FAILED, run
+        if is_complete and (run.state, run.reason) == (State.CANCELLED, Reason.REQUESTED):
+            return PeriodState.OPEN, Cause.CANCELLED, run
+        if run.state is State.SKIPPED and run.reason in {Reason.REQUESTED, Reason.NOT_NEEDED}:
+            return PeriodState.WAIVED, run.reason, run
+    if not is_complete:
+        return PeriodState.UNKNOWN, Cause.HISTORY_EXPIRED, None
+    if runs:
+        return PeriodState.DROPPED, runs[0].reason or Cause.NO_RUN, runs[0]
+    if evidence.rescheduled:
+        return PeriodState.UNKNOWN, Cause.SCHEDULE_CHANGED, None
+    if job.spec.schedule.is_on_demand:
+        return PeriodState.DROPPED, Cause.NOT_STARTED, None
+    is_early = key.time < job.created_at
+    return PeriodState.DROPPED, Cause.BEFORE_CREATION if is_early else Cause.NO_RUN, None
+
+
+def _creation_order(run: Execution) -> tuple[Millis, Millis]:
+    """Order runs by creation. An inherited period's run is created long after its fire time."""
+    wait, ended = run.parent_wait, run.finished_at or MAX_INSTANT
+    return min(max(run.fire_time, wait.since if wait else 0), ended), ended
+
+
+def _describe_progress(run: Execution) -> Cause:
+    if not run.awaits_parents:
+        return Cause.RUNNING
+    return Cause.BLOCKED if run.parent_wait and run.parent_wait.blockers else Cause.WAITING
+
+
+def has_failed(run: Execution) -> bool:
+    """Whether a run failed or gave up on its parents, either of which reopens a done period."""
+    return run.state is State.FAILED or (run.state, run.reason) == (State.SKIPPED, Reason.UPSTREAM)
+
+
+def has_given_up(job: Job, run: Execution) -> bool:
+    """Whether a run never started, although neither a policy nor a user dropped its work."""
+    if run.reason is Reason.QUEUE_FULL:
+        return run.trigger is not TriggerKind.SCHEDULE or job.spec.schedule.is_on_demand
+    return not run.live and run.reason in {Reason.EXPIRED, Reason.UPSTREAM}
+
+
+def _has_unknown_outcome(job: Job, run: Execution) -> bool:
+    """Whether a call that must not be repeated may have done its work."""
+    if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE:
+        return False
+    if run.reason in {Reason.REQUESTED, Reason.REPLACED} and run.owner is not None:
+        return True  # It was aborted, and its attempt may not be stored.
+    last = run.attempts[-1] if run.attempts else None
+    return last is not None and last.started and last.sent and last.error_kind in _NO_RESPONSE

@@ -1,0 +1,1 @@
+"""Reading the periods of jobs."""

@@ -1,0 +1,176 @@
+"""Collecting what is stored about a job's periods. Most are decided by their own runs alone."""
+
+from bisect import bisect_left, bisect_right
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from contextlib import suppress
+
+from msgspec.structs import replace
+from sqlalchemy import Connection, bindparam, select
+
+from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.since_windows import window_includes
+from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey, group_by_period
+from tocsin.domain.periods.state import Cause, Evidence, Period, PeriodState, derive_period
+from tocsin.domain.schedule.previous_time import newest_at_or_before
+from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.sql.jobs.tables import timers
+from tocsin.store.sql.maintenance.retention import load_successes_since
+from tocsin.store.sql.periods.runs import (
+    WINDOWS_READ,
+    load_runs,
+    load_scheduled_runs,
+    load_skipped_ranges,
+    load_windows,
+)
+
+UNPLANNED_RECHECK: Millis = 15 * SECOND
+"""How often a period without a run is checked once it is due. A pause drops it without a record."""
+
+_DECIDED = frozenset({PeriodState.DONE, PeriodState.IN_PROGRESS})
+
+_TIMER = select(timers.c.fire_at).where(timers.c.job_id == bindparam("of"))
+
+
+def load_first_unplanned(conn: Connection, job_id: str) -> Millis | None:
+    """Implement ``PeriodReader.first_unplanned``."""
+    fire_at: Millis | None = conn.scalar(_TIMER, {"of": job_id})
+    return fire_at
+
+
+def load_periods(
+    conn: Connection, job: Job, keys: Collection[PeriodKey], *, for_children: bool, now: Millis
+) -> dict[PeriodKey, Period]:
+    """Implement ``PeriodReader.load_periods``."""
+    groups = group_by_period(job.spec, load_runs(conn, job.id, keys))
+    if for_children:
+        groups = _merge_accepted_variants(job, groups)
+    evidence = {key: Evidence(runs=groups.get(key, ())) for key in keys}
+    periods = {key: derive_period(job, key, found) for key, found in evidence.items()}
+    undecided = sorted(key for key, period in periods.items() if period.state not in _DECIDED)
+    if job.spec.target.uses_since:
+        _add_windows(conn, job, evidence, undecided)
+    if orphans := [key for key in undecided if not _has_first_run(evidence[key])]:
+        _add_surroundings(conn, job, evidence, orphans, now)
+    for key in undecided:
+        period = derive_period(job, key, evidence[key])
+        if period.reason is Cause.EXPECTED:
+            due = key.time + job.spec.schedule.jitter
+            period = replace(period, check_at=max(now, due) + UNPLANNED_RECHECK)
+        periods[key] = period
+    return periods
+
+
+def _has_first_run(evidence: Evidence) -> bool:
+    return any(run.original_fire_time is None for run in evidence.runs)
+
+
+def _merge_accepted_variants(
+    job: Job, groups: Mapping[PeriodKey, list[Execution]]
+) -> dict[PeriodKey, list[Execution]]:
+    accepts_all = job.spec.schedule.is_on_demand
+    merged: dict[PeriodKey, list[Execution]] = defaultdict(list)
+    for key, runs in groups.items():
+        accepted = (
+            run for run in runs if accepts_all or not key.variant or run.counts_for_children
+        )
+        merged[key._replace(variant="")] += accepted
+    return merged
+
+
+def _add_windows(
+    conn: Connection, job: Job, evidence: dict[PeriodKey, Evidence], keys: Sequence[PeriodKey]
+) -> None:
+    usual = [
+        key
+        for key in keys
+        if key.is_regular or not (key.variant or any(run.is_custom for run in evidence[key].runs))
+    ]
+    windows = load_windows(conn, job.id, [key.time for key in usual])
+    ends = [run.logical_time for run in windows]
+    for key in usual:
+        start = bisect_left(ends, key.time)
+        own = {run.id for run in evidence[key].runs}
+        found = [
+            run
+            for run in windows[start : start + 2 * WINDOWS_READ]
+            if run.id not in own and window_includes(run, key.time)
+        ]
+        evidence[key] = replace(evidence[key], windows=found)
+
+
+def _add_surroundings(
+    conn: Connection,
+    job: Job,
+    evidence: dict[PeriodKey, Evidence],
+    keys: Sequence[PeriodKey],
+    now: Millis,
+) -> None:
+    """Add why ascending periods have no first run."""
+    complete_since = load_successes_since(conn, job.id)
+    known_from = complete_since if job.created_at < complete_since else 0
+    schedule = job.spec.schedule
+    unplanned: set[Millis] = set()
+    rescheduled: set[Millis] = set()
+    ranges: list[Execution] = []
+    if not schedule.is_on_demand and (times := [key.time for key in keys if not key.trigger_id]):
+        first = load_first_unplanned(conn, job.id) or now + 1
+        with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+            unplanned = {at for at in times if at >= first and schedule.next_after(at - 1) == at}
+            if planned := [at for at in times if at < first]:
+                ranges = load_skipped_ranges(conn, job.id, planned[0], planned[-1])
+                rescheduled = _find_rescheduled(conn, job, planned, now)
+    starts = [run.fire_time for run in ranges]
+    for key in keys:
+        runs = evidence[key].runs
+        if key.is_regular and (position := bisect_right(starts, key.time)):
+            skipped = ranges[position - 1]
+            runs = [*runs, skipped] if key.time <= (skipped.skipped_until or 0) else runs
+        evidence[key] = replace(
+            evidence[key],
+            runs=runs,
+            unplanned=key.is_regular and key.time in unplanned,
+            expired=key.time < known_from,
+            rescheduled=key.time in rescheduled,
+        )
+
+
+def _find_rescheduled(
+    conn: Connection, job: Job, times: Sequence[Millis], now: Millis
+) -> set[Millis]:
+    """Return the times next to which the job has done a period that its schedule no longer has."""
+    schedule = job.spec.schedule
+    runs = [
+        run
+        for run in _load_neighbours(conn, job, times)
+        if schedule.next_after(run.fire_time - 1) != run.fire_time
+    ]
+    others = [PeriodKey(run.fire_time) for run in runs if run.state is not State.SUCCEEDED]
+    periods = load_periods(conn, job, others, for_children=False, now=now) if others else {}
+    found = set()
+    for run in runs:
+        period = periods.get(PeriodKey(run.fire_time))
+        if period is None or period.state in _DECIDED:
+            found.add(schedule.next_after(run.fire_time) or 0)
+            earlier = times[max(0, bisect_left(times, run.fire_time) - 1)]
+            if earlier < run.fire_time < (schedule.next_after(earlier) or MAX_INSTANT):
+                found.add(earlier)
+    return found
+
+
+def _load_neighbours(conn: Connection, job: Job, times: Sequence[Millis]) -> Iterator[Execution]:
+    """Yield the scheduled runs between ascending times and their neighbours in the schedule."""
+    schedule, reached = job.spec.schedule, 0
+    last = (schedule.next_after(times[-1]) or MAX_INSTANT) - 1
+    for position, time in enumerate(times):
+        if time < reached:
+            continue
+        first = (newest_at_or_before(schedule, time - 1) or 0) + 1
+        limit = min(CHUNK, 4 * (len(times) - position))
+        runs = load_scheduled_runs(conn, job.id, max(first, reached), last, limit)
+        yield from (run for run in runs if not run.context or not run.context.trigger_id)
+        if len(runs) < limit:
+            return
+        reached = runs[-1].fire_time + 1

@@ -1,0 +1,173 @@
+"""The SQL implementation of ``PeriodReader``."""
+
+from collections.abc import Collection, Iterable, Sequence
+from functools import cached_property
+
+from sqlalchemy import Connection, bindparam, select
+from typing_extensions import override
+
+from tocsin.domain.dependencies.model import Need
+from tocsin.domain.dependencies.pairing import LinkedParent
+from tocsin.domain.errors import Conflict
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.state import Outage
+from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
+from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
+from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.dependencies.parent_links import ParentLinks, list_child_ids
+from tocsin.store.sql.dependencies.parent_results import MonitorResults, has_stored_result
+from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.maintenance.retention import moving_until
+from tocsin.store.sql.monitors.store import load_outages
+from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
+from tocsin.store.sql.periods.runs import (
+    load_last_start,
+    load_newest_runs,
+    load_newest_successes,
+    load_runs,
+)
+
+_BY_ID = select(executions).where(executions.c.id == bindparam("key"))
+
+
+def read_periods_in(tx: Transaction, now: Millis) -> "SqlPeriodReader":
+    """Return a reader for a write transaction."""
+    return SqlPeriodReader(tx.conn, tx.statements, tx.cache, now)
+
+
+class SqlPeriodReader(PeriodReader):
+    """Reads each fact once, so take a new reader after a write or a wait for a lock."""
+
+    def __init__(
+        self, conn: Connection, statements: Statements, cache: JobCache, now: Millis
+    ) -> None:
+        self.now = now
+        self._conn = conn
+        self._links = ParentLinks(conn, statements, cache)
+        self._periods: dict[tuple[str, bool], dict[PeriodKey, Period]] = {}
+        self._parents: dict[str, Sequence[LinkedParent]] = {}
+        self._children: dict[tuple[str, int], Sequence[Job]] = {}
+        self._results: dict[tuple[str, Need], bool] = {}
+        self._monitors: dict[str, MonitorResults] = {}
+
+    @override
+    def load_periods(
+        self, job: Job, keys: Collection[PeriodKey], *, for_children: bool = False
+    ) -> dict[PeriodKey, Period]:
+        known = self._periods.setdefault((job.id, for_children), {})
+        if missing := [key for key in keys if key not in known]:
+            known |= load_periods(self._conn, job, missing, for_children=for_children, now=self.now)
+        return {key: known[key] for key in keys}
+
+    @override
+    def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:
+        retried = {period_key(job.spec, run) for run in runs if run.retry_of is not None}
+        groups = group_by_period(job.spec, [*runs, *load_runs(self._conn, job.id, retried)])
+        return {run.id: key for key, own in groups.items() for run in own}
+
+    @override
+    def find_keys(
+        self, job: Job, first: Millis, last: Millis, *, limit: int, unsettled: bool = False
+    ) -> KeyPage:
+        runs, first = load_newest_runs(
+            self._conn, job.id, first, last, limit=limit, unsettled=unsettled
+        )
+        keys = self.find_periods_of(job, runs)
+        return KeyPage({keys[run.id] for run in runs}, first)
+
+    @override
+    def load_execution(self, execution_id: str) -> Execution | None:
+        row = self._conn.execute(_BY_ID, {"key": execution_id}).first()
+        return None if row is None else try_decode_execution(row)
+
+    @override
+    def first_unplanned(self, job: Job) -> Millis | None:
+        return load_first_unplanned(self._conn, job.id)
+
+    @override
+    def last_start(self, job: Job) -> Millis | None:
+        return load_last_start(self._conn, job.id)
+
+    @override
+    def require_history(self, first: Millis) -> None:
+        if first < moving_until(self._conn):
+            raise Conflict(
+                "after an upgrade, a day of history is being moved, so Tocsin cannot tell yet "
+                "which periods have succeeded; try again later"
+            )
+
+    def preload_parents(self, job_ids: Iterable[str]) -> None:
+        """Load the parents of many jobs at once."""
+        ids = set(job_ids) - self._parents.keys()
+        self._parents |= {**dict.fromkeys(ids, ()), **self._links.load(ids)}
+
+    @override
+    def list_parents(self, job: Job) -> Sequence[LinkedParent]:
+        if not job.spec.after:
+            return ()
+        if job.id not in self._parents:
+            self.preload_parents([job.id])
+        return self._parents[job.id]
+
+    @override
+    def list_children(self, parent_id: str, limit: int) -> Sequence[Job]:
+        if (parent_id, limit) not in self._children:
+            ids = list_child_ids(self._conn, parent_id, limit)
+            found = self._links.load_jobs(ids)
+            self._children[parent_id, limit] = [found[key] for key in ids if key in found]
+        return self._children[parent_id, limit]
+
+    @override
+    def has_result(self, parent: LinkedParent, need: Need) -> bool:
+        if (parent.id, need) not in self._results:
+            found = has_stored_result(self._conn, parent, need) or self._has_success(parent, need)
+            self._results[parent.id, need] = found
+        return self._results[parent.id, need]
+
+    def _has_success(self, parent: LinkedParent, need: Need) -> bool:
+        """Search the executions, which also have what was stored while a job became a parent."""
+        job = parent.subject
+        if not isinstance(job, Job) or need.since is None:
+            return False
+        runs = load_newest_successes(self._conn, job.id, need.since)
+        keys = self.find_periods_of(job, [run for run in runs if need.accepts(run.logical_time)])
+        usual = {key._replace(variant="") for key in keys.values()}
+        periods = self.load_periods(job, usual, for_children=True).values()
+        return any(
+            period.state is PeriodState.DONE
+            and (
+                job.spec.schedule.is_on_demand
+                or any(run.counts_for_children for run in period.runs)
+            )
+            for period in periods
+        )
+
+    @override
+    def load_monitor_record(
+        self, parent: LinkedParent, first: Millis, last: Millis
+    ) -> MonitorRecord:
+        results = self._monitors.setdefault(parent.id, MonitorResults(self._conn, parent))
+        return results.load(first, last, self.now)
+
+    @override
+    def list_outages(self) -> Sequence[Outage]:
+        return self._outages
+
+    @override
+    def deadlines_apply(self) -> bool:
+        return self._has_caught_up
+
+    @cached_property
+    def _outages(self) -> Sequence[Outage]:
+        return load_outages(self._conn)
+
+    @cached_property
+    def _has_caught_up(self) -> bool:
+        return has_caught_up_after_outage(self._conn, self.now)

@@ -1,0 +1,190 @@
+"""Queries for the executions that decide the state of a job's periods.
+
+A period's first run is found by its id, and the others in the index of reruns. So the cost depends
+on the number of periods, and not on their age.
+"""
+
+from collections.abc import Collection, Iterable, Sequence
+from typing import Any
+
+from sqlalchemy import (
+    Connection,
+    Select,
+    bindparam,
+    case,
+    literal_column,
+    or_,
+    select,
+    text,
+    union_all,
+)
+
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import CHUNK, min_id_at_time
+from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, executions
+
+WINDOWS_READ = 20
+"""How many later successes are searched for a window that includes a period."""
+
+NEWEST_READ = 10
+
+_run = executions.c
+_SUCCEEDED = _run.state == State.SUCCEEDED.value
+_IS_SCHEDULED = _run.trigger == TriggerKind.SCHEDULE.value
+_LIMIT: Any = bindparam("limit")
+_LIGHT: dict[str, Any] = {
+    "input": case((_run.input.is_not(None), literal_column("'true'"))).label("input"),
+    "attempts": case((~_SUCCEEDED, _run.attempts)).label("attempts"),
+}
+# Prebuilt: building these statements takes longer than running them.
+_OF_JOB = select(*(_LIGHT.get(column.name, column) for column in executions.columns)).where(
+    _run.job_id == bindparam("of")
+)
+# The bound on ids serves until an upgrade has added the index.
+_RERUNS = _OF_JOB.where(text(f"({RERUN})"), _run.id >= bindparam("floor"))
+_OF_PERIODS = union_all(
+    _OF_JOB.where(in_ids(_run.id), _run.original_fire_time.is_(None), _run.retry_of.is_(None)),
+    _RERUNS.where(_run.original_fire_time.in_(bindparam("times", expanding=True))),
+    _RERUNS.where(_run.original_fire_time.is_(None)),  # The retries of 0.1.0.
+)
+_IN_RANGE = _OF_JOB.where(_run.id >= bindparam("low"), _run.id < bindparam("high"))
+_FIRST_RUNS = _IN_RANGE.where(_run.original_fire_time.is_(None))
+_RERUNS_IN_RANGE = _RERUNS.where(
+    _run.original_fire_time.between(bindparam("first"), bindparam("last"))
+)
+_MAY_COVER = or_(_SUCCEEDED, text(LIVE)), _run.context.is_not(None)
+_WINDOWS = (
+    _FIRST_RUNS.where(*_MAY_COVER).order_by(_run.id).limit(WINDOWS_READ),
+    _RERUNS_IN_RANGE.where(*_MAY_COVER).order_by(_run.original_fire_time).limit(WINDOWS_READ),
+)
+_SCHEDULED = _IN_RANGE.where(_IS_SCHEDULED).order_by(_run.id).limit(_LIMIT)
+_NEWEST_SUCCESSES = _IN_RANGE.where(_SUCCEEDED).order_by(_run.id.desc()).limit(NEWEST_READ)
+_NEWEST_STARTED = (
+    _OF_JOB.where(or_(_run.reason.is_(None), _run.attempt_count > 0))
+    .order_by(_run.id.desc())
+    .limit(NEWEST_READ)
+)
+
+
+def _unsuccessful(state: State) -> Select[Any]:
+    return (
+        _FIRST_RUNS.where(text(UNSUCCESSFUL), _run.state == state.value)
+        .with_hint(executions, "INDEXED BY executions_notable_job", "sqlite")
+        .order_by(_run.id.desc())
+    )
+
+
+_SKIPPED = _unsuccessful(State.SKIPPED)
+_LAST_SKIPPED = _SKIPPED.where(_IS_SCHEDULED).limit(1)
+_RANGES = _SKIPPED.where(_run.skipped_until.is_not(None))
+_LEFT_OPEN = (Reason.UPSTREAM, Reason.EXPIRED, Reason.QUEUE_FULL)
+_NEWEST_RERUNS = _RERUNS_IN_RANGE.order_by(_run.original_fire_time.desc())
+_ALL_SOURCES = (_FIRST_RUNS.order_by(_run.id.desc()), _NEWEST_RERUNS)
+_UNSETTLED_SOURCES = (
+    _FIRST_RUNS.where(text(LIVE))
+    .with_hint(executions, "INDEXED BY executions_live", "sqlite")
+    .order_by(_run.id.desc()),
+    _unsuccessful(State.FAILED),
+    _unsuccessful(State.CANCELLED),
+    _SKIPPED.where(_run.reason.in_([reason.value for reason in _LEFT_OPEN])),
+    _NEWEST_RERUNS.where(~_SUCCEEDED),
+)
+_SOURCES = {
+    unsettled: [(query, query.limit(_LIMIT)) for query in queries]
+    for unsettled, queries in ((False, _ALL_SOURCES), (True, _UNSETTLED_SOURCES))
+}
+
+
+def load_runs(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -> list[Execution]:
+    """Load the first runs of periods, and all reruns for their times."""
+    ordered, found = sorted(keys), []
+    for start in range(0, len(ordered), CHUNK):
+        part = ordered[start : start + CHUNK]
+        ids = [run_id for key in part for run_id in key.first_run_ids(job_id)]
+        times = sorted({key.time for key in part})
+        found += _fetch(conn, _OF_PERIODS, job_id, times[0], ids=ids, times=times)
+    return found
+
+
+def load_newest_runs(
+    conn: Connection, job_id: str, first: Millis, last: Millis, *, limit: int, unsettled: bool
+) -> tuple[list[Execution], Millis]:
+    """Load the runs of the newest periods in a range, and the time from which none is missing."""
+    found: list[Execution] = []
+    for unlimited, limited in _SOURCES[unsettled]:
+        runs = _fetch(conn, limited, job_id, first, last, limit=limit)
+        if len(runs) == limit:
+            oldest = runs[-1]
+            first = oldest.original_fire_time or oldest.fire_time
+            runs += _fetch(conn, unlimited, job_id, first, first)
+        found += runs
+    return found, first
+
+
+def load_windows(conn: Connection, job_id: str, times: Sequence[Millis]) -> list[Execution]:
+    """Load the unfinished and successful runs that follow ascending times most closely."""
+    found: dict[str, Execution] = {}
+    for query in _WINDOWS:
+        reached = 0
+        for time in times:
+            if time < reached:
+                continue
+            runs = _fetch(conn, query, job_id, time)
+            found.update((run.id, run) for run in runs)
+            if len(runs) < WINDOWS_READ:
+                break
+            reached = runs[WINDOWS_READ // 2].logical_time
+    return sorted(found.values(), key=lambda run: run.logical_time)
+
+
+def load_skipped_ranges(
+    conn: Connection, job_id: str, first: Millis, last: Millis
+) -> list[Execution]:
+    """Load the executions that may stand for several fire times in a range, oldest first."""
+    inside = _fetch(conn, _RANGES, job_id, first, last) if first < last else []
+    return [*_fetch(conn, _LAST_SKIPPED, job_id, 0, first), *reversed(inside)]
+
+
+def load_scheduled_runs(
+    conn: Connection, job_id: str, first: Millis, last: Millis, limit: int
+) -> list[Execution]:
+    """Load the oldest scheduled runs in ``[first, last]``."""
+    return _fetch(conn, _SCHEDULED, job_id, first, last, limit=limit)
+
+
+def load_newest_successes(conn: Connection, job_id: str, first: Millis = 0) -> list[Execution]:
+    """Load a job's last few successes that were created from a time on."""
+    return _fetch(conn, _NEWEST_SUCCESSES, job_id, first)
+
+
+def load_last_start(conn: Connection, job_id: str) -> Millis | None:
+    """Implement ``PeriodReader.last_start``."""
+    return max((run.due for run in _fetch(conn, _NEWEST_STARTED, job_id, 0)), default=None)
+
+
+def _fetch(
+    conn: Connection,
+    query: Any,
+    job_id: str,
+    first: Millis,
+    last: Millis = MAX_INSTANT,
+    **others: object,
+) -> list[Execution]:
+    parameters = {
+        "of": job_id,
+        "first": first,
+        "last": last,
+        "low": min_id_at_time(first),
+        "high": min_id_at_time(last + 1),
+        "floor": min_id_at_time(first - DAY),  # Clocks differ, and are set back.
+        **others,
+    }
+    return _decode(conn.execute(query, parameters))
+
+
+def _decode(rows: Iterable[Any]) -> list[Execution]:
+    return [run for run in map(try_decode_execution, rows) if run is not None]
