@@ -6030,6 +6030,55 @@ export interface components {
             until?: string | null;
         };
         /**
+         * JobPeriodOut
+         * @description One piece of a job's work, and whether it has been done.
+         */
+        JobPeriodOut: {
+            /**
+             * Custom
+             * @description Whether it has its own body or parameters.
+             */
+            custom: boolean;
+            /**
+             * Description
+             * @description The reason as a sentence.
+             */
+            description: string;
+            /**
+             * Executions
+             * @description The newest 20.
+             */
+            executions: components["schemas"]["PeriodRunOut"][];
+            /**
+             * Fire Time
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            fire_time: string;
+            /**
+             * Nominal Time
+             * Format: date-time
+             * @description The time before a calendar moved it.
+             * @example 2026-12-24T18:00:00Z
+             */
+            nominal_time: string;
+            /**
+             * Params
+             * @description Those of a custom period.
+             */
+            params: {
+                [key: string]: string;
+            } | null;
+            /** Reason */
+            reason: components["schemas"]["Cause"] | components["schemas"]["Reason"];
+            state: components["schemas"]["PeriodState"];
+            /**
+             * Trigger Id
+             * @description The execution of the trigger that began it, here or in a parent.
+             */
+            trigger_id: string | null;
+        };
+        /**
          * JobPutIn
          * @description A job to create or replace by its name.
          */
@@ -7899,7 +7948,7 @@ export interface components {
          */
         PeriodList: {
             /** Items */
-            items: components["schemas"]["tocsin__api__periods__schemas__PeriodOut"][];
+            items: components["schemas"]["JobPeriodOut"][];
             /** Next Cursor */
             next_cursor: string | null;
             /**
@@ -7907,6 +7956,13 @@ export interface components {
              * @description That of the job.
              */
             timezone: string;
+        };
+        /** PeriodOut */
+        PeriodOut: {
+            /** From */
+            from: string;
+            /** To */
+            to: string;
         };
         /**
          * PeriodRunOut
@@ -8486,9 +8542,9 @@ export interface components {
             current: components["schemas"]["ReliabilityFigures"] | null;
             /** Days */
             days: components["schemas"]["ReliabilityDay"][];
-            period: components["schemas"]["tocsin__api__reliability__schemas__PeriodOut"];
+            period: components["schemas"]["PeriodOut"];
             previous: components["schemas"]["ReliabilityFigures"] | null;
-            previous_period: components["schemas"]["tocsin__api__reliability__schemas__PeriodOut"];
+            previous_period: components["schemas"]["PeriodOut"];
             /**
              * Row Count
              * @description The number of rows without `limit`.
@@ -8549,7 +8605,7 @@ export interface components {
             job_id: string;
             /** Job Name */
             job_name: string;
-            period: components["schemas"]["tocsin__api__periods__schemas__PeriodOut"];
+            period: components["schemas"]["JobPeriodOut"];
             /** Timezone */
             timezone: string;
         };
@@ -8615,7 +8671,7 @@ export interface components {
              * Periods
              * @description The oldest 100; none in a replayed response.
              */
-            periods: components["schemas"]["tocsin__api__periods__schemas__PeriodOut"][];
+            periods: components["schemas"]["JobPeriodOut"][];
             /** Timezone */
             timezone: string;
             /** Total */
@@ -10859,62 +10915,6 @@ export interface components {
             until: string;
         };
         /**
-         * PeriodOut
-         * @description One piece of a job's work, and whether it has been done.
-         */
-        tocsin__api__periods__schemas__PeriodOut: {
-            /**
-             * Custom
-             * @description Whether it has its own body or parameters.
-             */
-            custom: boolean;
-            /**
-             * Description
-             * @description The reason as a sentence.
-             */
-            description: string;
-            /**
-             * Executions
-             * @description The newest 20.
-             */
-            executions: components["schemas"]["PeriodRunOut"][];
-            /**
-             * Fire Time
-             * Format: date-time
-             * @example 2026-12-24T18:00:00Z
-             */
-            fire_time: string;
-            /**
-             * Nominal Time
-             * Format: date-time
-             * @description The time before a calendar moved it.
-             * @example 2026-12-24T18:00:00Z
-             */
-            nominal_time: string;
-            /**
-             * Params
-             * @description Those of a custom period.
-             */
-            params: {
-                [key: string]: string;
-            } | null;
-            /** Reason */
-            reason: components["schemas"]["Cause"] | components["schemas"]["Reason"];
-            state: components["schemas"]["PeriodState"];
-            /**
-             * Trigger Id
-             * @description The execution of the trigger that began it, here or in a parent.
-             */
-            trigger_id: string | null;
-        };
-        /** PeriodOut */
-        tocsin__api__reliability__schemas__PeriodOut: {
-            /** From */
-            from: string;
-            /** To */
-            to: string;
-        };
-        /**
          * TotalsOut
          * @description Node counts and workload, summed over the cluster.
          */
@@ -11211,6 +11211,7 @@ export type JobOut = components['schemas']['JobOut'];
 export type JobPage = components['schemas']['JobPage'];
 export type JobPatch = components['schemas']['JobPatch'];
 export type JobPauseIn = components['schemas']['JobPauseIn'];
+export type JobPeriodOut = components['schemas']['JobPeriodOut'];
 export type JobPutIn = components['schemas']['JobPutIn'];
 export type JobPutOut = components['schemas']['JobPutOut'];
 export type JobPutsOut = components['schemas']['JobPutsOut'];
@@ -11278,6 +11279,7 @@ export type PauseIn = components['schemas']['PauseIn'];
 export type PauseOut = components['schemas']['PauseOut'];
 export type PercentilesOut = components['schemas']['PercentilesOut'];
 export type PeriodList = components['schemas']['PeriodList'];
+export type PeriodOut = components['schemas']['PeriodOut'];
 export type PeriodRunOut = components['schemas']['PeriodRunOut'];
 export type PeriodState = components['schemas']['PeriodState'];
 export type Phase = components['schemas']['Phase'];
@@ -11385,8 +11387,6 @@ export type TargetSigning = components['schemas']['TargetSigning'];
 export type TestOut = components['schemas']['TestOut'];
 export type ThisNodeOut = components['schemas']['ThisNodeOut'];
 export type TimelineOut = components['schemas']['TimelineOut'];
-export type TocsinApiPeriodsSchemasPeriodOut = components['schemas']['tocsin__api__periods__schemas__PeriodOut'];
-export type TocsinApiReliabilitySchemasPeriodOut = components['schemas']['tocsin__api__reliability__schemas__PeriodOut'];
 export type TotalsOut = components['schemas']['TotalsOut'];
 export type TransitionOut = components['schemas']['TransitionOut'];
 export type TransitionPage = components['schemas']['TransitionPage'];

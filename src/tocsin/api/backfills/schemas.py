@@ -6,7 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant
-from tocsin.api.periods.schemas import PeriodOut, period_json
+from tocsin.api.periods.schemas import JobPeriodOut, period_json
 from tocsin.domain.backfills.model import Backfill, BackfillState
 from tocsin.domain.backfills.selection import Selection
 from tocsin.domain.instant import format_instant, format_optional
@@ -103,7 +103,7 @@ class RepairStepOut(TypedDict):
     timezone: str
     total: int
     periods: Annotated[
-        list[PeriodOut],
+        list[JobPeriodOut],
         Field(description=f"The oldest {MAX_PREVIEWED}; none in a replayed response."),
     ]
     backfill_id: Annotated[str | None, Field(description="Null in a preview.")]
@@ -115,7 +115,7 @@ class RemainingPeriodOut(TypedDict):
     job_id: str
     job_name: str
     timezone: str
-    period: PeriodOut
+    period: JobPeriodOut
     advice: str
 
 

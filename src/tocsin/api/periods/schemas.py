@@ -55,7 +55,7 @@ class PeriodRunOut(TypedDict):
     finished_at: Instant | None
 
 
-class PeriodOut(TypedDict):
+class JobPeriodOut(TypedDict):
     """One piece of a job's work, and whether it has been done."""
 
     fire_time: Instant
@@ -75,7 +75,7 @@ class PeriodOut(TypedDict):
 class PeriodList(TypedDict):
     """A page of a job's periods, newest first. It may be short although more follow."""
 
-    items: list[PeriodOut]
+    items: list[JobPeriodOut]
     next_cursor: str | None
     timezone: Annotated[str, Field(description="That of the job.")]
 
@@ -87,7 +87,7 @@ class GridColumnOut(TypedDict):
     trigger_id: str | None
 
 
-class GridCellOut(PeriodOut):
+class GridCellOut(JobPeriodOut):
     """A row's period in one column. Of several, it is the one that most needs attention."""
 
     count: Annotated[int, Field(description="The row's periods in this column.")]
@@ -114,7 +114,7 @@ class GridOut(TypedDict):
     next_cursor: Annotated[str | None, Field(description="Leads to older periods.")]
 
 
-def period_json(subject: Job | Monitor, period: Period) -> PeriodOut:
+def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
     """Render a period of a job or monitor."""
     key, runs, schedule = period.key, period.runs, subject.spec.schedule
     first = runs[-1] if runs else None
