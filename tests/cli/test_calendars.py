@@ -45,6 +45,30 @@ def test_a_calendar_is_built_up_from_options_and_a_file(shell):
     shell.run("calendars", "delete", "shop")
 
 
+def test_an_import_shows_what_it_closes(shell):
+    shell.path.write_text(
+        "2098-01-06 Kings\n2098-02-14 Valentine\n2098-05-01 May\n2098-05-03 Sat\n"
+    )
+    options = "--import", str(shell.path), "--except", "valen", "--dry-run"
+    shown = shell.run("calendars", "set", "new", *options)
+    assert ["2098", "2"] in map(str.split, shown.splitlines())
+    assert "left out: Valentine" in shown
+
+
+def test_closing_an_open_date_closes_it(shell):
+    shell.run("calendars", "set", "fair", "--open", "2098-03-01..2098-03-03 Fair")
+    shell.run("calendars", "set", "fair", "--closed", "2098-03-02")
+    calendar = json.loads(shell.run("calendars", "show", "fair", "--json"))
+    assert [day["open"] for day in calendar["days"]] == [True, False, True]
+    assert calendar["open"] == ["2098-03-01 Fair", "2098-03-03 Fair"]
+
+
+@pytest.mark.parametrize("options", [(), ("--dry-run",)])
+def test_a_country_without_its_region_warns_once(shell, options):
+    shown = shell.run("calendars", "set", "britain", "--country", "GB", *options)
+    assert " ".join(shown.split()).count("ENG, NIR, SCT, WLS") == 1
+
+
 @pytest.mark.parametrize(("kind", "others"), [("jobs", ("--log", "x")), ("monitors", ())])
 def test_schedule_options_set_replace_and_remove(shell, kind, others):
     shell.run("calendars", "set", "office")

@@ -171,7 +171,7 @@ CASES = {
             {"market": "XNYS"},
         ],
         "Description", "description", TEXTS, ({"until": "2098-01-02"}, {"until": "2098-01-03"}),
-        exempt=frozenset({"import_text"}),
+        exempt=frozenset({"import_text", "import_only", "import_except"}),
     ),
     "pools": Case(
         "/pools/{}/edit",

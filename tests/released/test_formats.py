@@ -74,6 +74,9 @@ SPELLINGS = {
 }
 """Values that requests may use, but that are stored under an older name."""
 
+NOT_STORED = {("calendar", "import_only", ""), ("calendar", "import_except", "")}
+"""Fields that only select the dates of an import, so that no node reads them back."""
+
 
 def misstated(features):
     """Return the features that ``FEATURES`` gives a wrong format, each with the right one."""
@@ -83,7 +86,7 @@ def misstated(features):
     return {
         feature: number
         for feature, number in expected.items()
-        if feature not in SPELLINGS and stated_format(*feature) != number
+        if feature not in SPELLINGS | NOT_STORED and stated_format(*feature) != number
     }
 
 

@@ -167,6 +167,9 @@ class CalendarFields(TypedDict, total=False):
     until: date | str
     import_text: str
     """The content of an iCalendar file, whose dates are added to ``closed``."""
+    import_only: Iterable[str]
+    import_except: Iterable[str]
+    """Texts that select the file's entries by their name, type or category."""
 
 
 _DAYS = ("calendar", "when_closed", "business_day", "repeat")

@@ -44,7 +44,8 @@ EXEMPTIONS = {
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
     "It only supplies dates, as `closed` does: see tests/api/calendars.": [
         "POST /calendars/{name}/refresh",
-        *(f"CalendarIn.{field}" for field in ("country", "region", "market", "import_text")),
+        *(f"CalendarIn.{field}" for field in ("country", "region", "market")),
+        "CalendarIn.import_*",
     ],
     "It can only refuse a request that saves a job.": ["* /limits*"],
     "It is a precondition: the request has its usual effect, or none.": ["JobIn.if_version"],

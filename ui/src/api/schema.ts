@@ -3556,7 +3556,17 @@ export interface components {
              * @description Listed days that change.
              */
             changed_days: components["schemas"]["ListedDayOut"][];
+            /**
+             * Left Out
+             * @description The names in `import_text` that close no day.
+             */
+            left_out: string[];
             rehearsal: components["schemas"]["RehearsalOut"];
+            /**
+             * Warnings
+             * @description What may be a mistake in the change.
+             */
+            warnings: string[];
         };
         /**
          * CalendarContentOut
@@ -3654,8 +3664,21 @@ export interface components {
             /** Description */
             description?: string | null;
             /**
+             * Import Except
+             * @description Leave out the entries that contain one of these texts.
+             */
+            import_except?: string[] | null;
+            /**
+             * Import Only
+             * @description Import only the entries whose name, type or category contains one of these texts, even observances.
+             * @example [
+             *       "Federal Holiday"
+             *     ]
+             */
+            import_only?: string[] | null;
+            /**
              * Import Text
-             * @description The content of an iCalendar file, or one date per line. Its dates are added to `closed`; the text is not stored.
+             * @description The content of an iCalendar file, or one date per line. Its dates are added to `closed`; the text is not stored. Observances are left out, and designated working days are added to `open`.
              */
             import_text?: string | null;
             /**
@@ -3679,7 +3702,7 @@ export interface components {
             region?: string | null;
             /**
              * Until
-             * @description The last date for which the lists are complete; an incident opens 90 days before. By default the end of the last listed year.
+             * @description The last date for which the lists are complete; an incident opens 90 days before. By default the end of the last listed year, not counting a winter break.
              * @example 2030-12-31
              */
             until?: string | null;

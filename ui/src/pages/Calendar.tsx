@@ -1,7 +1,7 @@
 import { Button, FileButton, Textarea, TextInput } from "@mantine/core";
 import { useDebouncedValue } from "@mantine/hooks";
 import { useMutation, useQuery } from "@tanstack/react-query";
-import { useRef } from "react";
+import { useRef, useState } from "react";
 import { useParams } from "react-router";
 import { ApiError, messageOf } from "../api/problem";
 import type { BusinessCalendarOut } from "../api/schema";
@@ -27,6 +27,8 @@ type Props = { editor: Editor<CalendarForm, BusinessCalendarOut> };
 
 /** The name under which a calendar that is not stored yet is previewed. */
 const UNSAVED = "unsaved.calendar";
+
+const MAX_LEFT_OUT = 10;
 
 const SOURCES = [
   { value: "country", label: "Country" },
@@ -67,6 +69,15 @@ function CalendarPage({ editor }: Props) {
             <div role="status">
               <RunChanges change={data} />
             </div>
+          </Panel>
+        )}
+        {data.warnings.length > 0 && (
+          <Panel title="Check this">
+            {data.warnings.map((warning) => (
+              <div key={warning} className="tone-warn wrap" role="status">
+                {capitalize(warning.replaceAll("`", ""))}.
+              </div>
+            ))}
           </Panel>
         )}
         <ClosedDays calendar={data.calendar} />
@@ -140,18 +151,30 @@ function CalendarPage({ editor }: Props) {
 /** Adds the dates in a file to the closed ones. The server reads the file, and stores nothing. */
 function ImportButton({ editor }: Props) {
   const reset = useRef<() => void>(null);
-  const { mutate, error, isPending } = useMutation({
+  const [only, setOnly] = useState("");
+  const { mutate, data, error, isPending } = useMutation({
     async mutationFn(file: File) {
       const import_text = decodeFile(new Uint8Array(await file.arrayBuffer()));
-      return (await rehearseCalendar(UNSAVED, { import_text })).calendar.closed;
+      const filter = only.trim() ? { import_only: [only.trim()] } : {};
+      return rehearseCalendar(UNSAVED, { import_text, ...filter });
     },
-    onSuccess: (added) =>
-      editor.set({ closed: [...new Set([...linesOf(editor.form.closed), ...added])].join("\n") }),
+    onSuccess({ calendar }) {
+      const joined = (field: "closed" | "open") =>
+        [...new Set([...linesOf(editor.form[field]), ...calendar[field]])].join("\n");
+      editor.set({ closed: joined("closed"), open: joined("open") });
+    },
     onSettled: () => reset.current?.(),
   });
   const reason = error instanceof ApiError ? error.fields[0]?.message : undefined;
   return (
     <div style={{ gridColumn: "1 / -1" }}>
+      <TextInput
+        label="Import only entries that contain"
+        placeholder="Such as Federal Holiday"
+        value={only}
+        onChange={(event) => setOnly(event.currentTarget.value)}
+        mb="xs"
+      />
       <FileButton resetRef={reset} onChange={(file) => file && mutate(file)}>
         {(props) => (
           <Button variant="default" loading={isPending} {...props}>
@@ -159,6 +182,12 @@ function ImportButton({ editor }: Props) {
           </Button>
         )}
       </FileButton>
+      {data && data.left_out.length > 0 && (
+        <div className="dim wrap" role="status">
+          Left out: {data.left_out.slice(0, MAX_LEFT_OUT).join(", ")}
+          {data.left_out.length > MAX_LEFT_OUT && " and others"}
+        </div>
+      )}
       {error && (
         <div className="tone-bad wrap" role="alert">
           The file was not imported: {reason ?? messageOf(error)}

@@ -24,6 +24,7 @@ from tocsin.domain.calendars.model import (
     format_day,
     format_weekend,
 )
+from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
 from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
@@ -72,6 +73,10 @@ class CalendarChangeOut(TypedDict):
     calendar: CalendarContentOut
     changed_days: Annotated[list[ListedDayOut], Field(description="Listed days that change.")]
     rehearsal: RehearsalOut
+    warnings: Annotated[list[str], Field(description="What may be a mistake in the change.")]
+    left_out: Annotated[
+        list[str], Field(description="The names in `import_text` that close no day.")
+    ]
 
 
 CalendarList = page_schema("CalendarList", BusinessCalendarOut, "All calendars, by name.")
@@ -100,6 +105,8 @@ def _change_json(change: CalendarChange) -> dict[str, Any]:
             if (is_open := after.open_days.is_open(day)) != before.open_days.is_open(day)
         ],
         "rehearsal": change.rehearsal.to_json(jobs=MAX_NAMED_JOBS),
+        "warnings": find_new_warnings(change.before, after),
+        "left_out": change.left_out,
     }
 
 

@@ -1,10 +1,17 @@
 """The ``tocsin calendars`` commands."""
 
+from collections.abc import Sequence
+from contextlib import suppress
 from typing import Annotated, Any
 
 import typer
 
-from tocsin.cli.calendars.display import print_calendar, print_calendars, print_change
+from tocsin.cli.calendars.display import (
+    print_calendar,
+    print_calendars,
+    print_change,
+    print_warnings,
+)
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
@@ -13,6 +20,7 @@ from tocsin.cli.files.text_input import read_input
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import name_completer
 from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.domain.calendars.dates import parse_date_range, remove_days
 
 app = create_command_group("Define business days and holidays for schedules.")
 
@@ -26,7 +34,11 @@ DryRun = Annotated[bool, typer.Option("--dry-run", help="Only show what would ch
 
 _NONE = "none"
 _FIELDS = ("description", "country", "region", "market", "weekend", "closed", "open", "until")
-_OPTIONS = {field: f"--{field}" for field in _FIELDS} | {"import_text": "--import"}
+_OPTIONS = {field: f"--{field}" for field in _FIELDS} | {
+    "import_text": "--import",
+    "import_only": "--only",
+    "import_except": "--except",
+}
 
 
 def _text(metavar: str, about: str) -> Any:
@@ -88,6 +100,14 @@ def set_calendar(
             "--import", metavar="FILE", help="Close the dates of an iCalendar file or a list."
         ),
     ] = None,
+    only: Annotated[
+        list[str] | None,
+        _text("TEXT", "Import only entries with this in their name or type; repeatable."),
+    ] = None,
+    excluded: Annotated[
+        list[str] | None,
+        typer.Option("--except", metavar="TEXT", help="Do not import such entries; repeatable."),
+    ] = None,
     until: Annotated[str | None, _text("DATE", "Last date that the lists cover.")] = None,
     description: Annotated[str | None, _text("TEXT", "What it is for.")] = None,
     dry_run: DryRun = False,
@@ -112,13 +132,15 @@ def set_calendar(
         change["weekend"] = [] if weekend == _NONE else weekend.split(",")
     if file is not None:
         change["import_text"] = read_input(file, "--import: ")
+    filters = {"import_only": only, "import_except": excluded}
+    change |= {field: texts for field, texts in filters.items() if texts}
     path = resource_path("calendars", name)
     with connect(server, timeout=120.0) as client, errors_with_option_names(_OPTIONS):
         old = client.get_optional(path) or {}
         body = {field: old.get(field) for field in _FIELDS} | change
         kept = _remove_entries(old, remove or [])
         body["closed"] = [*(closed or ()), *kept["closed"]]
-        body["open"] = [*(opened or ()), *kept["open"]]
+        body["open"] = [*(opened or ()), *_without_closed(kept["open"], closed or ())]
         result = client.call("POST", f"{path}/rehearse", body=body)
         if not dry_run:
             headers = {"If-Match": f'"{old["version"]}"'} if old else {}
@@ -126,7 +148,21 @@ def set_calendar(
     if as_json:
         print_json(result)
     else:
-        print_change("update" if old else "create", name, result, dry_run=dry_run)
+        verb = "update" if old else "create"
+        print_change(verb, name, result, dry_run=dry_run, imported=file is not None)
+        if dry_run:  # Otherwise the response to the PUT has shown them.
+            print_warnings(result)
+
+
+def _without_closed(entries: Sequence[str], closed: Sequence[str]) -> list[str]:
+    """Remove the days from the `open` entries that would leave a new closed entry no effect."""
+    opened = list(map(parse_date_range, entries))
+    for text in closed:
+        with suppress(ValueError):  # The server explains an invalid date.
+            added = parse_date_range(text)
+            if {day for dates in opened for day in dates.days}.issuperset(added.days):
+                opened = [part for dates in opened for part in remove_days(dates, added)]
+    return list(map(str, opened))
 
 
 def _remove_entries(calendar: dict[str, Any], dates: list[str]) -> dict[str, list[str]]:
@@ -162,6 +198,7 @@ def refresh(
         print_json(result)
     else:
         print_change("update", name, result, dry_run=dry_run)
+        print_warnings(result)
 
 
 @app.command("delete")

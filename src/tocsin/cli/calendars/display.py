@@ -1,5 +1,6 @@
 """Terminal output for calendars."""
 
+from collections import Counter
 from collections.abc import Mapping, Sequence
 from datetime import date
 from typing import Any, TypeAlias
@@ -7,12 +8,20 @@ from typing import Any, TypeAlias
 from rich.text import Text
 
 from tocsin.cli.common.times import now_ms
-from tocsin.cli.display.output import DetailView, ListTable, console, print_line, print_note
+from tocsin.cli.display.output import (
+    DetailView,
+    ListTable,
+    console,
+    print_line,
+    print_note,
+)
+from tocsin.domain.calendars.model import WEEKDAYS
 from tocsin.domain.instant import DAY, day_to_date
 
 Item: TypeAlias = Mapping[str, Any]
 
 MAX_CHANGED_DAYS = 15
+MAX_LEFT_OUT = 10
 
 
 def _format_source(calendar: Item) -> str:
@@ -73,13 +82,41 @@ def _print_days(days: Sequence[Item], title: str) -> None:
     table.print("no holidays in this period")
 
 
-def print_change(verb: str, name: str, change: Item, *, dry_run: bool) -> None:
+def _print_import(change: Item) -> None:
+    """Print each year's number of closed weekdays, which shows whether a file closes too many."""
+    calendar = change["calendar"]
+    closed = (date.fromisoformat(day["date"]) for day in calendar["days"] if not day["open"])
+    weekend = calendar["closed_weekdays"]
+    years = Counter(day.year for day in closed if WEEKDAYS[day.weekday()] not in weekend)
+    console().print()
+    table = ListTable("YEAR", "CLOSED WEEKDAYS")
+    for year, count in years.items():
+        table.add(str(year), str(count))
+    table.print("no weekday is closed")
+    if names := change.get("left_out"):
+        more = f" and {len(names) - MAX_LEFT_OUT:,} more" if len(names) > MAX_LEFT_OUT else ""
+        print_note(f"left out: {', '.join(names[:MAX_LEFT_OUT])}{more}")
+    print_note("to choose other entries, use --only or --except")
+
+
+def print_warnings(change: Item) -> None:
+    """Print what may be a mistake in a change."""
+    for warning in change.get("warnings", ()):
+        print_note(f"warning: {warning}")
+
+
+def print_change(
+    verb: str, name: str, change: Item, *, dry_run: bool, imported: bool = False
+) -> None:
     """Print a changed calendar, the coming days that change, and the effects on runs."""
     calendar, findings = change["calendar"], change["rehearsal"]["findings"]
     until = f", known until {calendar['known_until']}" if calendar["known_until"] else ""
     done = f"would {verb}" if dry_run else f"{verb}d"
     print_line(f"{done} {name}: {_format_source(calendar)}{until}")
-    if days := _coming_days(change["changed_days"], 3_660):
+    if imported:
+        _print_import(change)
+    changed = calendar["days"] if imported and verb == "create" else change["changed_days"]
+    if days := _coming_days(changed, 3_660):
         console().print()
         _print_days(days[:MAX_CHANGED_DAYS], "BECOMES")
         if len(days) > MAX_CHANGED_DAYS:

@@ -70,6 +70,13 @@ def make_date_range(first: int, last: int, name: str) -> DateRange:
     return found
 
 
+def remove_days(dates: DateRange, removed: DateRange) -> list[DateRange]:
+    """Return the parts of a range before and after another."""
+    before = dates._replace(last=min(dates.last, removed.first - 1))
+    after = dates._replace(first=max(dates.first, removed.last + 1))
+    return [part for part in (before, after) if part.days]
+
+
 def parse_date_range(text: str) -> DateRange:
     """Parse a date or a range, and the name after it; raises ``ValueError`` if it is invalid."""
     text = " ".join(text.split())

@@ -30,6 +30,8 @@ class Holidays:
     """The weekend days on which people work."""
     until: int
     library: str
+    regions: tuple[str, ...] = ()
+    """If no region was chosen, those that have further holidays."""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -59,7 +61,11 @@ class Calendar:
             return min(self.holidays.until, self.until or self.holidays.until)
         if self.until is not None or not (listed := self.closed + self.open):
             return self.until
-        return date_to_day(date(day_to_date(max(one.last for one in listed)).year, 12, 31))
+        first, last = (day_to_date(pick(dates.first for dates in listed)) for pick in (min, max))
+        # A year's list often ends with the winter break, which says nothing about the next year.
+        is_winter_break = first.year < last.year and last <= date(last.year, 1, 7)
+        year_end = date_to_day(date(last.year - is_winter_break, 12, 31))
+        return max(year_end, *(dates.last for dates in listed))
 
     @cached_property
     def open_days(self) -> OpenDays:
@@ -118,6 +124,7 @@ def calendar_to_json(calendar: Calendar) -> dict[str, Any]:
             "workdays": list(map(format_day, sorted(holidays.workdays))),
             "until": format_day(holidays.until),
             "library": holidays.library,
+            **({"regions": list(holidays.regions)} if holidays.regions else {}),
         },
     }
 
@@ -141,5 +148,6 @@ def calendar_from_json(data: Mapping[str, Any]) -> Calendar:
             workdays=frozenset(map(parse_date, holidays["workdays"])),
             until=parse_date(holidays["until"]),
             library=holidays["library"],
+            regions=tuple(holidays.get("regions", ())),
         ),
     )

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from tocsin.domain.calendars.dates import DateRange, parse_date_list, parse_date_range
+from tocsin.domain.calendars.imports import ImportedDates, ImportEntry, select_entries
 from tocsin.domain.calendars.model import WEEKDAYS, YEARS_AHEAD, YEARS_BACK, Calendar, format_day
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, Millis, day_to_date
@@ -21,7 +22,14 @@ _WEEKDAY_NUMBERS = {
 
 
 def read_calendar(data: object, *, now: Millis, previous: Calendar | None = None) -> Calendar:
-    """Validate a calendar definition; raises ``InvalidInput`` with all problems.
+    """Validate a calendar definition; raises ``InvalidInput`` with all problems."""
+    return read_calendar_and_import(data, now=now, previous=previous)[0]
+
+
+def read_calendar_and_import(
+    data: object, *, now: Millis, previous: Calendar | None = None
+) -> tuple[Calendar, ImportedDates]:
+    """Like ``read_calendar``, and also return what ``import_text`` contributed.
 
     The holidays of ``previous`` are kept if it has the same country or market, so that saving
     does not depend on a node's version of the library. Otherwise this may take a second.
@@ -30,18 +38,16 @@ def read_calendar(data: object, *, now: Millis, previous: Calendar | None = None
     problems: list[FieldProblem] = []
     this_year = day_to_date(now // DAY).year
     years = range(this_year - YEARS_BACK, this_year + YEARS_AHEAD + 1)
-    closed = [
-        *_read_dates("closed", fields.get("closed"), problems),
-        *_read_import(fields.get("import_text"), years, problems),
-    ]
+    closed = set(_read_dates("closed", fields.get("closed"), problems))
+    imported = _read_import(fields, years, problems)
     calendar = Calendar(
         description=fields.get("description") or "",
         country=fields.get("country"),
         region=fields.get("region"),
         market=fields.get("market"),
         weekend=_read_weekend(fields.get("weekend"), problems),
-        closed=tuple(sorted(set(closed))),
-        open=tuple(sorted(set(_read_dates("open", fields.get("open"), problems)))),
+        closed=tuple(sorted(closed.union(imported.closed))),
+        open=tuple(sorted({*_read_dates("open", fields.get("open"), problems), *imported.open})),
         until=_read_until(fields.get("until"), problems),
     )
     if calendar.country and calendar.market:
@@ -57,7 +63,7 @@ def read_calendar(data: object, *, now: Millis, previous: Calendar | None = None
         kept = previous.holidays if previous and previous.source == calendar.source else None
         calendar = replace(calendar, holidays=kept or load_holidays(calendar, years, this_year))
     _require_open_days(calendar.open_days)
-    return calendar
+    return calendar, imported
 
 
 def _read_dates(
@@ -70,16 +76,30 @@ def _read_dates(
             add_problem(problems, f"{field}.{index}", str(error))
 
 
-def _read_import(text: str | None, years: range, problems: list[FieldProblem]) -> list[DateRange]:
-    if text is None:
-        return []
+def _read_import(fields: CalendarIn, years: range, problems: list[FieldProblem]) -> ImportedDates:
+    only, excluded = fields.get("import_only") or (), fields.get("import_except") or ()
+    filter_field = "import_only" if only else "import_except" if excluded else None
+    if (text := fields.get("import_text")) is None:
+        if filter_field:
+            add_problem(problems, filter_field, "needs a file to import", "conflict")
+        return ImportedDates()
     if is_icalendar(text):
         require_library("import_text", "icalendar")
     try:
-        return parse_icalendar(text, years) if is_icalendar(text) else parse_date_list(text)
+        if is_icalendar(text):
+            entries = parse_icalendar(text, years)
+        else:
+            entries = list(map(ImportEntry, parse_date_list(text)))
     except ValueError as error:
         add_problem(problems, "import_text", str(error))
-        return []
+        return ImportedDates()
+    imported = select_entries(entries, only, excluded)
+    if not (imported.closed or imported.open):
+        names = ", ".join(imported.left_out[:3])
+        cause = "leaves nothing to import" if filter_field else "has only observances"
+        message = f"{cause}; select entries by a part of their name, such as: {names}"
+        add_problem(problems, filter_field or "import_text", message)
+    return imported
 
 
 def _read_weekend(

@@ -6,7 +6,8 @@ from datetime import date, datetime, time, timedelta
 from itertools import islice
 from typing import Any
 
-from tocsin.domain.calendars.dates import DateRange, make_date_range
+from tocsin.domain.calendars.dates import make_date_range
+from tocsin.domain.calendars.imports import ImportEntry, Meaning
 from tocsin.domain.schedule.open_days import date_to_day
 
 MAX_EVENTS = 5_000
@@ -15,10 +16,22 @@ MAX_EVENTS = 5_000
 MAX_RULES = 200
 
 _BEGIN = re.compile(r"^[\ufeff\s]*BEGIN:VCALENDAR", re.IGNORECASE)
+# A type such as "State Observance", but no sentence such as "Closed in observance of Labor Day".
+_OBSERVANCE = re.compile(
+    r"(?!.*(?:holiday|closed))(?:\w+ ){0,2}(?:observances?|gedenktag)(?: in .*)?", re.IGNORECASE
+)
+_EMPTY_RULE = re.compile(r"^RRULE:\n", re.IGNORECASE | re.MULTILINE)
+_ZONE_OF_DATE = re.compile(
+    r';TZID=(?:"[^"\n]{0,200}"|[^;:\n]{0,200})(?=(?:;[^:\n]{0,40})?:\d{8}[\d,]*$)',
+    re.IGNORECASE | re.MULTILINE,
+)
 _DAILY_PARTS = frozenset(
     {"FREQ", "UNTIL", "COUNT", "INTERVAL", "WKST"}
     | {"BYDAY", "BYMONTHDAY", "BYYEARDAY", "BYWEEKNO", "BYMONTH", "BYSETPOS"}
 )
+_EASTERN_OFFSET = timedelta(hours=13, minutes=45)
+"""Brings midnight in the zones from Hawaii to New Zealand, given in UTC, to its own date."""
+
 _CYCLE = 400
 """The years after which dates fall on the same weekdays again."""
 
@@ -28,7 +41,7 @@ def is_icalendar(text: str) -> bool:
     return _BEGIN.match(text) is not None
 
 
-def parse_icalendar(text: str, years: range) -> list[DateRange]:
+def parse_icalendar(text: str, years: range) -> list[ImportEntry]:
     """List the all-day events in some years; raises ``ValueError`` if the file is unusable."""
     import icalendar
 
@@ -54,21 +67,25 @@ def parse_icalendar(text: str, years: range) -> list[DateRange]:
 
 
 def _tidy(text: str) -> str:
-    """Unfold the lines, and remove the spaces that editors leave at their ends."""
+    """Unfold the lines, and remove trailing spaces, empty rules and the time zones of dates."""
     unfolded = re.sub(r"\r?\n[ \t]", "", text.lstrip("\ufeff \t\r\n"))
-    return "\n".join(line.rstrip() for line in unfolded.split("\n"))
+    stripped = "\n".join(line.rstrip() for line in unfolded.split("\n"))
+    return _ZONE_OF_DATE.sub("", _EMPTY_RULE.sub("", stripped))
 
 
-def _list_occurrences(events: list[Any], years: range) -> Iterator[DateRange]:
+def _list_occurrences(events: list[Any], years: range) -> Iterator[ImportEntry]:
+    marks_holidays = any(_special_day(event) == "WORK-HOLIDAY" for event in events)
     for event in events:
         name = str(event.get("SUMMARY", ""))
         try:
             if str(event.get("STATUS", "")).upper() == "CANCELLED" or not (days := _length(event)):
                 continue
+            meaning, labels = _classify(event, marks_holidays=marks_holidays)
             for start in sorted(_list_starts(event, years) - _replaced_starts(event, events)):
                 if start.year <= years[-1] and (start + timedelta(days - 1)).year >= years[0]:
                     first = date_to_day(start)
-                    yield make_date_range(first, first + days - 1, name)
+                    dates = make_date_range(first, first + days - 1, name)
+                    yield ImportEntry(dates, meaning, labels)
         except (
             ValueError,
             TypeError,
@@ -78,6 +95,28 @@ def _list_occurrences(events: list[Any], years: range) -> Iterator[DateRange]:
             OverflowError,
         ) as error:
             raise ValueError(f"the event {name[:50]!r} cannot be read: {error!s:.200}") from None
+
+
+def _special_day(event: Any) -> str:
+    return str(event.get("X-APPLE-SPECIAL-DAY", "")).upper()
+
+
+def _classify(event: Any, *, marks_holidays: bool) -> tuple[Meaning, str]:
+    """Return what an event says about its days, and its type and categories.
+
+    Google and Thunderbird begin the description with the type. Apple marks days off and working
+    days in countries that swap them, and leaves festivals unmarked.
+    """
+    kind = str(event.get("DESCRIPTION", "")).partition("\n")[0].partition(" - ")[0]
+    labels = [label.strip() for label in (kind, *event.categories)]
+    special = _special_day(event)
+    if special == "ALTERNATE-WORKDAY":
+        meaning = Meaning.WORKDAY
+    elif (marks_holidays and not special) or any(map(_OBSERVANCE.fullmatch, labels)):
+        meaning = Meaning.OBSERVANCE
+    else:
+        meaning = Meaning.CLOSED
+    return meaning, "\n".join(labels)
 
 
 def _length(event: Any) -> int:
@@ -103,7 +142,7 @@ def _list_starts(event: Any, years: range) -> set[date]:
     first = _date_of(event.start)
     starts = {first, *map(_date_of, event.rdates)}
     for rule in event.rrules:
-        starts.update(_expand_rule(dict(rule), first, date(years[-1], 12, 31)))
+        starts.update(_expand_rule(dict(rule), event.start, date(years[-1], 12, 31)))
     return starts.difference(map(_date_of, event.exdates))
 
 
@@ -118,15 +157,29 @@ def _replaced_starts(event: Any, events: list[Any]) -> set[date]:
     }
 
 
-def _expand_rule(rule: dict[str, Any], first: date, last: date) -> Iterator[date]:
+def _last_date(until: date, start: date) -> date:
+    """Return the last local date on which a rule may start an event."""
+    if not isinstance(until, datetime) or until.tzinfo is None:
+        return _date_of(until)
+    if isinstance(start, datetime) and start.tzinfo is not None:
+        return until.astimezone(start.tzinfo).date()
+    # Programs write the local start or end of the last day in UTC, without naming the zone.
+    if until.second == 59:
+        return (until + timedelta(seconds=1) + _EASTERN_OFFSET).date() - timedelta(1)
+    return (until + _EASTERN_OFFSET).date()
+
+
+def _expand_rule(rule: dict[str, Any], event_start: date, last: date) -> Iterator[date]:
     from dateutil.rrule import rrulestr  # type: ignore[import-untyped]
 
-    frequency = str(rule["FREQ"][0]).upper()
+    if "FREQ" not in rule:
+        raise ValueError("its RRULE needs a frequency, as in RRULE:FREQ=YEARLY")
+    first, frequency = _date_of(event_start), str(rule["FREQ"][0]).upper()
     if frequency not in {"YEARLY", "MONTHLY", "WEEKLY", "DAILY"} or rule.keys() - _DAILY_PARTS:
         raise ValueError("its RRULE must repeat whole days of the Gregorian calendar")
     if int(rule.get("INTERVAL", [1])[0]) < 1:
         raise ValueError("its INTERVAL must be at least 1")
-    last = min([last, *map(_date_of, rule.pop("UNTIL", ()))])
+    last = min([last, *(_last_date(until, event_start) for until in rule.pop("UNTIL", ()))])
     # dateutil searches up to the year 9999 if no further date matches, so start near that year.
     shift = (date.max.year - last.year) // _CYCLE * _CYCLE
     text = ";".join(f"{name}={','.join(map(str, values))}" for name, values in rule.items())

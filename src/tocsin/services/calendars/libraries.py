@@ -54,7 +54,19 @@ def load_holidays(calendar: Calendar, years: range, this_year: int) -> Holidays:
         workdays=frozenset(date_to_day(day) for day in workdays if years[0] <= day.year <= last),
         until=date_to_day(date(last, 12, 31)),
         library=library,
+        regions=() if calendar.region else _find_regions(load, this_year),
     )
+
+
+def _find_regions(load: Callable[..., Any], year: int) -> tuple[str, ...]:
+    """List the regions that have holidays besides the nationwide ones."""
+    with warnings.catch_warnings(action="ignore"):
+        nationwide = load(years=year)
+        return tuple(
+            region
+            for region in nationwide.subdivisions
+            if load(years=year, subdiv=region).keys() - nationwide.keys()
+        )
 
 
 def _find_source(calendar: Calendar) -> Callable[..., Any]:

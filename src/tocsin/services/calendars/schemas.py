@@ -17,6 +17,7 @@ _Code: TypeAlias = Annotated[str, Field(min_length=1, max_length=100)]
 _Dates: TypeAlias = Annotated[
     list[Annotated[str, Field(max_length=200)]] | None, Field(max_length=MAX_DATES)
 ]
+_Texts: TypeAlias = Annotated[list[_Code] | None, Field(max_length=100)]
 
 
 @with_config(STRICT)
@@ -54,7 +55,7 @@ class CalendarIn(TypedDict, total=False):
         _Code | None,
         Field(
             description="The last date for which the lists are complete; an incident opens 90 "
-            "days before. By default the end of the last listed year.",
+            "days before. By default the end of the last listed year, not counting a winter break.",
             examples=["2030-12-31"],
         ),
     ]
@@ -63,8 +64,20 @@ class CalendarIn(TypedDict, total=False):
         Field(
             max_length=MAX_IMPORT,
             description="The content of an iCalendar file, or one date per line. Its dates are "
-            "added to `closed`; the text is not stored.",
+            "added to `closed`; the text is not stored. Observances are left out, and "
+            "designated working days are added to `open`.",
         ),
+    ]
+    import_only: Annotated[
+        _Texts,
+        Field(
+            description="Import only the entries whose name, type or category contains one of "
+            "these texts, even observances.",
+            examples=[["Federal Holiday"]],
+        ),
+    ]
+    import_except: Annotated[
+        _Texts, Field(description="Leave out the entries that contain one of these texts.")
     ]
 
 

@@ -1,7 +1,7 @@
 """Operations on calendars."""
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import dataclass
 from functools import partial
@@ -10,6 +10,7 @@ from typing import Any, Protocol, Self
 from typing_extensions import override
 
 from tocsin.domain.calendars.binding import outlasts_dates
+from tocsin.domain.calendars.imports import ImportedDates
 from tocsin.domain.calendars.model import (
     Calendar,
     calendar_definition,
@@ -17,13 +18,14 @@ from tocsin.domain.calendars.model import (
     calendar_to_json,
     format_day,
 )
+from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.rehearsal import Rehearsal
 from tocsin.domain.rehearsal.calendars import rehearse_calendar
 from tocsin.domain.resources.kinds import JOB
 from tocsin.domain.resources.references import Reference
-from tocsin.services.calendars.definitions import read_calendar
+from tocsin.services.calendars.definitions import read_calendar_and_import
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.if_match import VersionCondition
@@ -44,6 +46,8 @@ class CalendarChange:
     before: Calendar | None
     after: Calendar
     rehearsal: Rehearsal
+    left_out: Sequence[str]
+    """The names of the entries in an imported file that close no day."""
 
 
 class CalendarService(DocumentService[_Store]):
@@ -62,13 +66,19 @@ class CalendarService(DocumentService[_Store]):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        return DocumentContent(data=calendar_to_json(await self._read(name, data, before)))
+        calendar, _ = await self._read(name, data, before)
+        return DocumentContent(data=calendar_to_json(calendar))
+
+    @override
+    def find_warnings(self, before: Document | None, after: Document) -> Sequence[str]:
+        old = None if before is None else calendar_from_json(before.data)
+        return find_new_warnings(old, calendar_from_json(after.data))
 
     async def rehearse(self, name: str, data: object) -> CalendarChange:
         """Return what saving a definition would change; raises the errors that saving would."""
         require_name(name, "name")
         before = next((one for one in await self.list() if one.name == name), None)
-        after = await self._read(name, data, before)
+        after, imported = await self._read(name, data, before)
         namespace = self._scope.namespace
         users = await self._store.find_users(namespace, self.kind, name)
         names = [user.name for user in users if user.kind == JOB]
@@ -83,7 +93,9 @@ class CalendarService(DocumentService[_Store]):
                 rehearse_calendar, jobs, others, after.open_days, self._now()
             )
         old = None if before is None else calendar_from_json(before.data)
-        return CalendarChange(before=old, after=after, rehearsal=rehearsal)
+        return CalendarChange(
+            before=old, after=after, rehearsal=rehearsal, left_out=imported.left_out
+        )
 
     async def refresh(self, name: str, *, dry_run: bool) -> CalendarChange:
         """Store the holidays of a calendar's country or market anew, from this node's library."""
@@ -113,22 +125,24 @@ class CalendarService(DocumentService[_Store]):
         schedule = reference.schedule
         return schedule is not None and not outlasts_dates(schedule, weekend, self._now() // DAY)
 
-    async def _read(self, name: str, data: object, before: Document | None) -> Calendar:
+    async def _read(
+        self, name: str, data: object, before: Document | None
+    ) -> tuple[Calendar, ImportedDates]:
         old = None if before is None else calendar_from_json(before.data)
         previous = old if self._keeps_holidays else None
-        read = partial(read_calendar, data, now=self._now(), previous=previous)
+        read = partial(read_calendar_and_import, data, now=self._now(), previous=previous)
         if any(map(require_object(data).get, _SLOW_FIELDS)):
             async with self._one_thread:
-                calendar = await asyncio.to_thread(read)
+                calendar, imported = await asyncio.to_thread(read)
         else:
-            calendar = read()
+            calendar, imported = read()
         weekend = calendar.open_days.weekend
         if self._checks_users and old is not None and not weekend <= old.open_days.weekend:
             for user in await self._store.find_users(self._scope.namespace, self.kind, name):
                 if self.leaves_no_runs(weekend, user.reference):
                     message = f"would leave the {user} without runs; change its schedule first"
                     raise InvalidInput.of("weekend", message, "never_fires")
-        return calendar
+        return calendar, imported
 
     @override
     def definition(self, document: Document) -> dict[str, Any]:

@@ -196,6 +196,10 @@ class DocumentService(AuditedService[StoreT_co], ABC):
         """Yield the resources that a document needs."""
         return ()
 
+    def find_warnings(self, before: Document | None, after: Document) -> Sequence[str]:  # noqa: ARG002
+        """Return what is probably a mistake in a valid change, in text that a header can hold."""
+        return ()
+
     def may_break_users(self, before: Document, after: Document) -> bool:  # noqa: ARG002
         """Whether an update can break the resources that refer to a document."""
         return False

@@ -77,6 +77,13 @@ class DocumentHandler(Handler[Document]):
         return self._service.may_break_users(before, after)
 
     @override
+    def warning(self, step: Step[Document]) -> str | None:
+        if step.after is None:
+            return None
+        before = None if step.before is None else step.before.stored
+        return "; ".join(self._service.find_warnings(before, step.after.stored)) or None
+
+    @override
     async def check_references(self, stored: Document) -> None:
         await self._service.validate(stored.name, dict(stored.data), stored)
 
