@@ -3,12 +3,15 @@
 import asyncio
 
 import pytest
+from msgspec.structs import replace
 
+from tests.aged.meter import Meter
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.hooks.test_trigger_urls import new_url
 from tests.api.single_job import JOB, api, outcomes
 from tests.support import build
 from tests.support.build import MINUTE, SECOND
+from tocsin.domain.executions.model import execution_id
 from tocsin.services.hooks.problems import check_hooks
 
 __all__ = ["api"]
@@ -85,16 +88,19 @@ async def test_an_edit_to_overlap_queue_keeps_every_waiting_delivery(api, url):
     assert await drain(api) == numbers(14)
 
 
-async def test_deliveries_that_a_pause_cancelled_are_retried_by_one_request(api, url):
+async def test_deliveries_that_a_pause_cancelled_are_retried_in_bulk(api, url, monkeypatch):
     await send_many(api, url, 14)
     await api.ask("POST", f"{JOB}/pause")
+    monkeypatch.setattr("tocsin.services.executions.manual_retries.MAX_SCANNED", 5)
+    monkeypatch.setattr("tocsin.services.executions.manual_retries.MAX_RETRIED", 8)
     await send(api, url, 14)
     assert await outcomes(api) == [("cancelled", "paused")] * 14 + [("skipped", "paused")]
     api.clock.now += SECOND
     await api.ask("POST", f"{JOB}/resume")
     request = {"job": "job", "since": "2020-01-01T00:00:00Z", "paused": True}
-    for _ in range(2):
+    for _ in range(3):
         await api.ask("POST", f"{EXECUTIONS}:retry", json=request)
+        api.clock.now += SECOND
     assert await drain(api) == numbers(15)
 
 
@@ -146,6 +152,23 @@ async def test_a_full_queue_refuses_a_delivery_and_forgets_its_id(api, url, monk
     assert await drain(api) == numbers(3)
     assert (await send(api, url, 3)).json()["result"] == "accepted"
     assert await drain(api) == ["3"]
+
+
+@pytest.mark.parametrize("api", ["sqlite", "postgres"], indirect=True)
+async def test_10000_deliveries_wait_and_cost_other_claims_nothing(api, url):
+    await send_many(api, url, 2)
+    await api.claim()
+    meter, store = Meter(api.store), api.store
+    _, short = await meter.cost_of(api.claim())
+    (run,) = (await api.get(EXECUTIONS, state="pending"))["items"]
+    run = await store.get_execution(run["id"])
+    times = range(run.fire_time + 1, run.fire_time + 9_999)
+    more = [replace(run, id=execution_id(run.job_id, at), fire_time=at) for at in times]
+    await store._db.write(lambda conn: store._statements.insert_executions(conn, more))
+    _, long = await meter.cost_of(api.claim())
+    assert long.rows <= short.rows + 10
+    await send(api, url, "last")
+    await send(api, url, "refused", status=429)
 
 
 async def test_the_response_says_when_a_policy_has_dropped_a_delivery(api, url):

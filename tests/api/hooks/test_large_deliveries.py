@@ -1,5 +1,6 @@
 """Deliveries as large as GitHub's are accepted, in memory that stays near their size."""
 
+import asyncio
 import json
 import tracemalloc
 from urllib.parse import urlencode
@@ -65,6 +66,20 @@ async def test_a_large_body_is_read_like_a_small_one(api, as_form):
 async def test_a_large_body_must_be_valid(api, body):
     await api.create(name="job", schedule=None, params=PARAMS)
     await call(api, await new_url(api), 422, content=body)
+
+
+async def test_stalled_senders_are_refused_with_an_alert_and_make_room(api, monkeypatch):
+    async def stalled():
+        yield b" " * 2 * MB
+        await asyncio.Event().wait()
+
+    await api.create(name="job", schedule=None, params=PARAMS)
+    url = await new_url(api)
+    with monkeypatch.context() as patch:
+        patch.setattr("tocsin.api.hooks.bodies.LARGE_TIMEOUT", 0)
+        await asyncio.gather(*(call(api, url, 408, content=stalled()) for _ in range(3)))
+    assert [refusal.reason for refusal in await api.store.list_refusals()] == ["slow"]
+    assert (await call(api, url, content=stream(2)))["result"] == "accepted"
 
 
 async def test_a_body_beyond_the_limit_is_refused_with_an_alert(api):

@@ -153,7 +153,8 @@ def _unfinished(history, job, run, time):
     calls = [call for call in run.calls if call.started <= time]
     waited = time - SWEEP - run.due
     has_begun = calls or commands or limits.may_queue
-    if waited > limits.wait + limits.max_wait + (limits.run_time if has_begun else 0):
+    stood_still = time - SWEEP - _queue_moved_at(job, run, limits, time)
+    if stood_still > limits.wait + limits.max_wait + (limits.run_time if has_begun else 0):
         yield Problem("overdue run", run, {"missed", "failed"} if calls or commands else {"missed"})
     if calls:
         yield from _in_a_call(job, run, calls[-1], limits, time)
@@ -166,6 +167,13 @@ def _unfinished(history, job, run, time):
         yield Problem("late run", run, {"late"})
     elif len(limits.pools) == 1 and not limits.may_queue and 0 < limits.max_wait < waited:
         yield Problem("wait for a pool", run, {"late"})
+
+
+def _queue_moved_at(job, run, limits, time):
+    """Return when a run was due or, if later, when the last trigger ahead of it ended."""
+    ahead = [other for other in job.runs if other.created <= run.created and other.ended <= time]
+    ends = [other.ended for other in ahead if other.listed["trigger"] == "manual"]
+    return max([run.due, *ends]) if limits.may_queue else run.due
 
 
 def _in_a_call(job, run, call, limits, time):

@@ -6,8 +6,10 @@ from contextlib import AsyncExitStack
 from typing import Final
 
 from fastapi import Request
+from starlette.requests import ClientDisconnect
 
 from tocsin.api.http.body import stream_bytes
+from tocsin.api.http.error_responses import RequestRejected
 from tocsin.services.hooks.bodies import LARGE
 from tocsin.services.hooks.deliveries import Delivery, DeliveryReader
 
@@ -16,6 +18,9 @@ MAX_BODY: Final = 32 * 1_048_576
 
 LARGE_AT_ONCE: Final = 2
 """How many large bodies a node holds in memory. The senders of others wait."""
+
+LARGE_TIMEOUT = 30.0
+"""The seconds for which a slow sender may keep the others waiting."""
 
 
 class BodyReceiver:
@@ -26,13 +31,17 @@ class BodyReceiver:
         self._large = asyncio.Semaphore(LARGE_AT_ONCE)
 
     async def receive(self, request: Request, reader: DeliveryReader) -> Delivery:
-        """Read a request to its end; rejects a body that is too large (413) or invalid (422)."""
+        """Read a request to its end; rejects an incomplete, oversized or invalid body."""
         limit = max(MAX_BODY, self._general_limit)
         chunks = stream_bytes(request, limit, remedy="the delivery was not accepted")
-        if reader.needs_body:
-            return await self._read(chunks, reader)
-        async for _ in chunks:  # A sender may not read a response that comes before the end.
-            pass
+        try:
+            if reader.needs_body:
+                return await self._read(chunks, reader)
+            async for _ in chunks:  # A sender may not read a response that comes before the end.
+                pass
+        except (TimeoutError, ClientDisconnect):
+            detail, close = "the body did not arrive in time", {"Connection": "close"}
+            raise RequestRejected(408, "too_slow", detail, headers=close) from None
         return reader.read(b"")
 
     async def _read(self, chunks: AsyncIterator[bytes], reader: DeliveryReader) -> Delivery:
@@ -41,6 +50,7 @@ class BodyReceiver:
             async for chunk in chunks:
                 if len(received) <= LARGE < len(received) + len(chunk):
                     await held.enter_async_context(self._large)
+                    await held.enter_async_context(asyncio.timeout(LARGE_TIMEOUT))
                 received += chunk
             body = bytes(received)
             received.clear()

@@ -145,10 +145,12 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
 
 
-def _classify(error: Exception) -> RefusalReason:
+def _classify(error: InvalidInput | RateLimitExceeded | RequestRejected) -> RefusalReason:
     if isinstance(error, RateLimitExceeded):
         return RefusalReason.QUEUE_FULL if isinstance(error, QueueFull) else RefusalReason.RATE
-    return RefusalReason.INVALID if isinstance(error, InvalidInput) else RefusalReason.SIZE
+    if isinstance(error, InvalidInput):
+        return RefusalReason.INVALID
+    return RefusalReason.SLOW if error.code == "too_slow" else RefusalReason.SIZE
 
 
 def _render(receipt: Receipt) -> HookCallOut:

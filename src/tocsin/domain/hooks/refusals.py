@@ -24,6 +24,7 @@ class RefusalReason(StrEnum):
     QUEUE_FULL = "queue_full"
     RATE = "rate"
     SIZE = "size"
+    SLOW = "slow"
     INVALID = "invalid"
 
 
@@ -33,7 +34,7 @@ class Refusal(Value, frozen=True, kw_only=True):
     job_id: str
     reason: RefusalReason
     detail: str
-    """What the sender was told, without anything from the delivery."""
+    """The response's error message, without anything from the delivery."""
     at: Millis
 
 
@@ -64,6 +65,8 @@ def _advise(reason: RefusalReason, name: str) -> str:
             )
         case RefusalReason.SIZE:
             return "Have the sender leave out what the job does not need, or raise TOCSIN_MAX_BODY."
+        case RefusalReason.SLOW:
+            return "Check the network and any proxy between the sender and Tocsin."
         case RefusalReason.INVALID:
             return "Correct the job's `params`, or subscribe only to the events that have them."
     assert_never(reason)

@@ -7,6 +7,7 @@ from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
+from tocsin.domain.claims.queue_limits import MAX_QUEUED_TRIGGERS
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
@@ -168,7 +169,7 @@ class RetryService(ScopedService):
         executions = self._executions.with_scope(self._scope)
         failed: list[Execution] = []
         jobs: dict[str, Job] = {}
-        seen = 0
+        seen, most = 0, MAX_SCANNED + (MAX_QUEUED_TRIGGERS if paused else 0)
         cursor = None
         while True:
             page = await executions.page(replace(query, cursor=cursor))
@@ -179,7 +180,7 @@ class RetryService(ScopedService):
             runnable = [run for run in page.items if is_runnable(jobs.get(run.job_id))]
             failed += [run for run in runnable if not paused or _is_owed(run, jobs[run.job_id])]
             selection = await self._scheduler.select(failed, jobs, more=cursor is not None)
-            if cursor is None or seen >= MAX_SCANNED or len(selection.periods) >= MAX_RETRIED:
+            if cursor is None or seen >= most or len(selection.periods) >= MAX_RETRIED:
                 return selection
 
 

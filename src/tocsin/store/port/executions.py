@@ -125,6 +125,7 @@ class ExecutionStore(CancellationStore, Protocol):
         skipped execution finishes at ``now``. It is queued behind a replaced, deferred execution,
         and behind manual retries, which are not replaced. If ``admit`` raises, nothing is stored.
         An execution that ``awaits_parents`` meets the policy only when they release it.
+        For an unscheduled run behind a long queue, the counts may have only ``queued``.
 
         With ``rebuild``, the execution sorts after the job's earlier triggers: if one has the same
         fire time, or one up to a minute later, ``rebuild`` gets the millisecond after the last.

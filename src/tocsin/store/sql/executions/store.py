@@ -13,7 +13,7 @@ from sqlalchemy import (
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.claims.misfire_and_overlap import LiveCounts, is_replaceable, skipped_execution
+from tocsin.domain.claims.misfire_and_overlap import is_replaceable, skipped_execution
 from tocsin.domain.errors import Conflict, NotFound
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close_execution
 from tocsin.domain.instant import MINUTE, Millis
@@ -44,6 +44,7 @@ from tocsin.store.sql.executions.listing import list_executions
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import (
     READ_JOB,
+    count_for_admission,
     lock_unfinished_executions,
     write_cancellations,
 )
@@ -177,8 +178,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
             found = read_periods_in(tx, now).load_periods(job, [period.key])[period.key]
             if (duplicate := period.find_duplicate(found)) is not None:
                 return find_execution(conn, duplicate.id) or duplicate, ()
-        live = self._statements.count_unfinished(conn, [job_id]).get(job_id, LiveCounts())
-        admission = admit(job, live)
+        admission = admit(job, count_for_admission(conn, self._statements, job, execution))
         replaced: Sequence[Execution] = ()
         place, queued = None, admission.queued
         if admission.replaces:

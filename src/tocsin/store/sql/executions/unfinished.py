@@ -13,13 +13,17 @@ from sqlalchemy import (
     update,
 )
 
-from tocsin.domain.claims.misfire_and_overlap import may_skip_fires
+from tocsin.domain.claims.misfire_and_overlap import (
+    LiveCounts,
+    is_for_scheduled_time,
+    may_skip_fires,
+)
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.codec import attempts_to_json
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.alerts.job_deadlines import request_checks
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
 from tocsin.store.sql.common.rows import (
@@ -30,11 +34,13 @@ from tocsin.store.sql.common.rows import (
 )
 from tocsin.store.sql.common.statements import DueTimer, Statements
 from tocsin.store.sql.deferred.rows import load_attempt, write_attempt
-from tocsin.store.sql.executions.tables import LIVE, executions
+from tocsin.store.sql.executions.tables import LIVE, QUEUED, executions
 from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, jobs, timers
 
 STATUS: ColumnElement[str] = literal_column(EFFECTIVE_STATUS).label("status")
 READ_JOB = tuple(STATUS if name == "status" else jobs.c[name] for name in READ_JOB_COLUMNS)
+
+_LONG_QUEUE = 100
 
 # Prebuilt: building these statements takes longer than running them.
 _LIVE_OF_JOB = (
@@ -43,6 +49,7 @@ _LIVE_OF_JOB = (
     .order_by(executions.c.id)
     .with_for_update()
 )
+_QUEUE_LENGTH = select(func.count()).where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
 _LAST_PLANNED = (
     select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
     .where(
@@ -69,6 +76,20 @@ def last_planned_fire(
 def existing_execution_ids(conn: Connection, ids: Sequence[str]) -> set[str]:
     """Return the execution ``ids`` (at most 1,000) that exist."""
     return set(conn.scalars(select(executions.c.id).where(executions.c.id.in_(ids))))
+
+
+def count_for_admission(
+    conn: Connection, statements: Statements, job: Job, new: Execution
+) -> LiveCounts:
+    """Count the unfinished executions that a new one meets.
+
+    An unscheduled run needs only the length of a long queue, for which the index suffices.
+    """
+    if job.spec.execution_overlap is Overlap.QUEUE and not is_for_scheduled_time(new, job.spec):
+        queued = conn.execute(_QUEUE_LENGTH, {"job_id": job.id}).scalar_one()
+        if queued >= _LONG_QUEUE:
+            return LiveCounts(queued=queued)
+    return statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
 
 
 def lock_unfinished_executions(conn: Connection, job_id: str) -> list[Execution]:
