@@ -155,28 +155,41 @@ async def test_a_failed_parents_backfill_runs_although_another_parent_is_expecte
     assert await advance(site, "12T01:02") == ["load"]
 
 
-@pytest.mark.parametrize("released", ["before the request", "after the request"])
-async def test_a_child_that_ran_on_old_data_is_repeated(site, released):
+async def test_a_child_that_ran_on_old_data_is_repeated(site):
     await site.monitor("feed", schedule={"cron": NIGHTLY})
     await site.job("load", NIGHTLY)
     await site.job("report", after=["load", FEED])
     await site.go("12T01:00")
     await site.end("load")
-    if released == "before the request":
-        assert await site.report("feed") == ["report"]
+    assert await site.report("feed") == ["report"]
     await site.go("12T01:01")
     await backfill(site, "load", 12, downstream=True, all=True)
     assert await advance(site, "12T01:02") == ["load"]
-    if released == "after the request":
-        assert await site.report("feed") == ["report"]
     await site.go("12T01:02:10")
     await site.end("load")
     await site.end("report")
     assert await advance(site, "12T01:03") == ["report"]
 
 
-@pytest.mark.parametrize("reported", ["12T01:30", "12T02:30"])
-async def test_a_child_that_waits_for_a_second_parent_runs_once(site, reported):
+async def test_a_child_waits_for_its_parents_repeat_and_runs_once(site):
+    await site.monitor("feed", schedule={"cron": NIGHTLY})
+    await site.job("load", NIGHTLY)
+    await site.job("report", after=["load", FEED])
+    await site.go("12T01:00")
+    await site.end("load")
+    await site.go("12T01:01")
+    await backfill(site, "load", 12, downstream=True, all=True)
+    assert await advance(site, "12T01:02") == ["load"]
+    assert await site.report("feed") == []
+    await site.go("12T01:02:10")
+    assert await site.end("load") == ["report"]
+    await site.end("report")
+    assert await advance(site, "12T01:03") == []
+    (ended,) = (await site.api.get(f"{JOBS}/report/backfills"))["items"]
+    assert ended["state"] == "succeeded"
+
+
+async def repeat_load_while_report_waits_for_feed(site):
     await site.monitor("feed", schedule={"cron": NIGHTLY})
     await site.job("load", NIGHTLY)
     await site.job("report", after=["load", FEED], wait="1h")
@@ -185,12 +198,30 @@ async def test_a_child_that_waits_for_a_second_parent_runs_once(site, reported):
     await backfill(site, "load", 12, downstream=True, all=True)
     assert await advance(site, "12T01:01") == ["load"]
     await site.end("load")
-    assert await advance(site, "12T01:02") + await advance(site, reported) == []
+    assert await advance(site, "12T01:02") == []
+
+
+async def test_a_child_that_waits_for_a_second_parent_runs_once(site):
+    await repeat_load_while_report_waits_for_feed(site)
+    assert await advance(site, "12T01:30") == []
     assert await site.report("feed") == ["report"]
     await site.end("report")
     assert await advance(site, "12T03:00") == []
     (ended,) = (await site.api.get(f"{JOBS}/report/backfills"))["items"]
     assert ended["state"] == "succeeded"
+
+
+async def test_a_period_that_a_second_parent_blocks_is_given_up_and_repaired_once(site):
+    await repeat_load_while_report_waits_for_feed(site)
+    assert await advance(site, "12T02:30") == []
+    (ended,) = (await site.api.get(f"{JOBS}/report/backfills"))["items"]
+    assert ended["state"] == "failed"
+    assert "report" in str(await site.incidents())
+    assert await site.report("feed") == []
+    await site.api.ask("POST", f"{JOBS}/report/repairs", status=202, json={})
+    assert await advance(site, "12T02:31") == ["report"]
+    await site.end("report")
+    assert await advance(site, "12T03:00") == []
 
 
 async def test_old_results_find_their_starts_if_only_one_of_them_has_a_run_id(site):

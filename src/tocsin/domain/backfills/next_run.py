@@ -88,7 +88,7 @@ def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedN
     # A repeat is needless only if the success began after the request and the parents' repeats.
     results = (check.period.decided_by for check in checked if check.period)
     ends = [(run.finished_at or MAX_INSTANT) for run in results if run]
-    return success.due >= max([backfill.created_at, *ends])
+    return success.due > backfill.created_at and all(success.due >= end for end in ends)
 
 
 def _give_up(
