@@ -54,9 +54,9 @@ REVISIONS = (
 
 HEAD = REVISIONS[-1]
 
-_SUFFICIENT = REVISIONS[REVISIONS.index("0030") :]
-"""The revisions on which this program works: later ones change no table. They wait until no node
-has an older format, because such a node could not restart after them."""
+_SAME_TABLES = frozenset({"0030", "0031", "0032"})
+"""Revisions that have the same tables. As the last steps, the later ones wait until no node has an
+older format, because such a node could not restart after them."""
 
 NO_TABLES = "has no tables yet"
 """Part of the error about a database that is new, not outdated."""
@@ -87,7 +87,7 @@ def is_due(conn: Connection) -> bool:
 
 def has_newest_tables(revision: str | None) -> bool:
     """Return whether a revision has the same tables as the newest."""
-    return revision in _SUFFICIENT
+    return revision == HEAD or {revision, HEAD} <= _SAME_TABLES
 
 
 def refuse_if_new(conn: Connection, findings: Sequence[Finding]) -> None:
