@@ -22,6 +22,7 @@ from tests.support.process import WAIT_TIMEOUT
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import TriggerKind
 from tocsin.domain.executions.retention import Retention
+from tocsin.domain.periods.identity import PeriodKey
 from tocsin.store.postgres import partitions
 from tocsin.store.transfer.endpoints import PostgresEndpoint
 
@@ -102,12 +103,18 @@ async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(store, s
     assert await store.successes_complete_since(of.id) > OLD + 34
     with pytest.raises(Conflict, match="being moved"), PostgresEndpoint(url).read_transaction():
         pass
+
+    def read_runs(reader):
+        reader.require_history(OLD)
+        periods = reader.load_periods(of, [PeriodKey(row.fire_time) for row in rows])
+        return [run.id for period in periods.values() for run in period.runs]
+
     with pytest.raises(Conflict, match="being moved"):
-        await store.get_period_history(of.id, OLD, OLD + 24)
+        await store.read_periods(read_runs, now=NOW)
     sql("ALTER TABLE executions ADD COLUMN of_a_later_version text")
     await merge(store)
     assert await everything(store) == rows + needed
-    assert len((await store.get_period_history(of.id, OLD, OLD + 24)).runs) == len(rows)
+    assert sorted(await store.read_periods(read_runs, now=NOW)) == sorted(row.id for row in rows)
     assert await store.successes_complete_since(of.id) == 0
 
 

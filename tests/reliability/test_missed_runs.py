@@ -60,7 +60,13 @@ async def test_replaced_runs_lower_every_rate_and_a_users_cancel_does_not(store:
         assert summary["missed"] == 3
 
 
-@pytest.mark.parametrize("reason", Reason)
+@pytest.mark.parametrize("state", [State.SKIPPED, State.CANCELLED])
+def test_a_superseded_run_is_not_missed_however_long_it_waited(state: State) -> None:
+    run = build.execution(build.job("sync"))
+    assert count_missed(close_execution(run, state, Reason.SUPERSEDED, NOW + 9 * MINUTE)) == 0
+
+
+@pytest.mark.parametrize("reason", [one for one in Reason if one is not Reason.SUPERSEDED])
 def test_a_user_excuses_only_a_run_that_was_not_in_trouble(reason: Reason) -> None:
     job, by_tocsin = build.job("sync"), reason not in BY_USER
 

@@ -65,6 +65,8 @@ NEEDS = {
     ("POST", "/api/v1/jobs/{ref}/backfills"): "retry",
     ("POST", "/api/v1/jobs/{ref}/backfills:preview"): "read",
     ("POST", "/api/v1/jobs/{ref}/backfills:cancel"): "cancel",
+    ("POST", "/api/v1/jobs/{ref}/repairs"): "retry",
+    ("POST", "/api/v1/jobs/{ref}/repairs:preview"): "read",
     ("POST", "/api/v1/executions/{ref}/cancel"): "cancel",
     ("POST", "/api/v1/executions/{ref}/retry"): "retry",
     ("POST", "/api/v1/executions:retry"): "retry",

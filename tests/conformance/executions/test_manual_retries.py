@@ -4,7 +4,9 @@ from tests.support.build import MINUTE, NOW, execution, job, timer, triggered
 from tests.support.drive import add, by_overlap, change, claim, join, trigger
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.jobs.model import Overlap
-from tocsin.store.port.executions import KnownRetries
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.repeats import find_covering_run
+from tocsin.store.port.executions import NamedPeriod
 
 
 def retry(of, first, now, period=NOW - MINUTE):
@@ -12,22 +14,29 @@ def retry(of, first, now, period=NOW - MINUTE):
     return execution(of, now, salt="retry", **fields)
 
 
-async def test_a_retry_that_the_caller_has_not_seen_is_returned_instead(store):
+async def test_a_retry_of_a_period_in_progress_returns_the_existing_run(store):
     one = job()
     await add(store, one)
     first = execution(one, NOW - MINUTE)
 
-    async def store_retry(new, *seen):
-        known = KnownRetries(executions=frozenset({first.id, *seen}), since=NOW)
-        return (await store.add_execution(new, admit=by_overlap, now=NOW, known=known))[0]
+    async def store_retry(new, **check):
+        period = NamedPeriod(key=PeriodKey(new.original_fire_time), **check)
+        return (await store.add_execution(new, admit=by_overlap, now=NOW, period=period))[0]
 
     earlier, later = retry(one, first, NOW), retry(one, first, NOW + 1)
-    other_period = retry(one, first, NOW + 2, period=NOW - 1)
-    assert await store_retry(earlier) == earlier
-    assert await store_retry(later) == earlier
-    assert await store_retry(other_period) == other_period
-    assert await store_retry(later, earlier.id) == later
-    assert set(await store.list_retries({one.id: NOW + 1})) == {later, other_period}
+    other_period = retry(one, execution(one, NOW - 1), NOW + 2, period=NOW - 1)
+    assert await store_retry(earlier, find_duplicate=find_covering_run) == earlier
+    assert await store_retry(later, find_duplicate=find_covering_run) == earlier
+    assert await store.get_execution(later.id) is None
+    assert await store_retry(other_period, find_duplicate=find_covering_run) == other_period
+    assert await store_retry(later) == later
+
+    keys = [PeriodKey(NOW - MINUTE), PeriodKey(NOW - 1)]
+    periods = await store.read_periods(lambda reader: reader.load_periods(one, keys), now=NOW + 2)
+    assert [[run.id for run in periods[key].runs] for key in keys] == [
+        [later.id, earlier.id],
+        [other_period.id],
+    ]
 
 
 async def test_replace_queues_behind_a_retry(store):
