@@ -12,6 +12,7 @@ EXEMPTIONS = {
         "POST /schedules:preview",
         "POST /calendars/{name}/rehearse",
         "POST /jobs/{ref}/backfills:preview",
+        "POST /jobs/{ref}/repairs:preview",
     ],
     "It makes the writes of the other operations: see api/resources/test_plan_and_apply.py.": [
         "POST /apply"

@@ -126,6 +126,8 @@ VALUES = {
     "BackfillIn.from": after(-130, -130, -400),
     "BackfillIn.params": [{"customer": "42"}],
     "BackfillIn.to": after(-60, 0),
+    "RepairIn.from": after(-130, -400),
+    "RepairIn.to": after(-60, 0),
     "error_kind": ["http_status", "timeout"],
 }
 """Values to choose from, or a function of the random generator; ``None`` defers to the schema."""
