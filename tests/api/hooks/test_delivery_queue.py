@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from tests.aged.meter import Meter
 from tests.api.harness import EXECUTIONS, JOBS
-from tests.api.hooks.test_trigger_urls import new_url
+from tests.api.hooks.deliveries import new_url
 from tests.api.single_job import JOB, api, outcomes
 from tests.support import build
 from tests.support.build import MINUTE, SECOND

@@ -8,7 +8,7 @@ from urllib.parse import urlencode
 import pytest
 
 from tests.api.harness import serving
-from tests.api.hooks.test_trigger_urls import PARAMS, PUSH, READ, call, new_url
+from tests.api.hooks.deliveries import PARAMS, PUSH, READ, call, new_url
 from tests.support.stores import InMemory
 
 MB = 1_000_000

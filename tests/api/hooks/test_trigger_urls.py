@@ -8,6 +8,7 @@ from limits import RateLimitItemPerMinute
 from structlog.testing import capture_logs
 
 from tests.api.harness import EXECUTIONS, JOBS, serving
+from tests.api.hooks.deliveries import PARAMS, PUSH, READ, call, new_url
 from tests.api.single_job import JOB, api, outcomes
 from tests.support.build import DAY
 from tests.support.stores import InMemory
@@ -15,29 +16,11 @@ from tocsin.api.auth.rate_limit_counters import RateCounters
 
 __all__ = ["api"]
 
-PARAMS = {
-    "ref": {"default": "main", "pattern": r"[\w/]+"},
-    "commit": {"default": "", "path": "commits.0.id"},
-}
-
-
-async def new_url(api, path=JOB):
-    return (await api.ask("POST", f"{path}/hook", status=201)).json()["url"]
-
 
 @pytest.fixture
 async def url(api):
     await api.create(name="job", schedule=None, params=PARAMS)
     return await new_url(api)
-
-
-async def call(api, url, status=202, **options):
-    api.clock.now += 1
-    return (await api.ask("POST", url, status=status, **options)).json()
-
-
-PUSH = {"ref": "heads/x", "commits": [{"id": 12345678901234567890123}], "body": {"a": "\0"}}
-READ = {"ref": "heads/x", "commit": "12345678901234567890123"}
 
 
 @pytest.mark.parametrize(
