@@ -4,6 +4,7 @@ from tests.aged.resources import FullInstallation
 from tests.api.access.callers import guarded
 from tests.api.harness import serving
 from tests.support.stores import make_store
+from tocsin.domain.periods import listing
 from tocsin.services.stats import timeline_periods
 from tocsin.store.sql.common import scans
 
@@ -25,6 +26,7 @@ async def api(store_kind, tmp_path):
 @pytest.fixture
 async def installation(api, monkeypatch):
     monkeypatch.setattr(scans, "SCAN_LIMIT", 10)
+    monkeypatch.setattr(listing, "BATCH", 4)
     monkeypatch.setattr(timeline_periods, "MAX_PAUSE_EVENTS", 10)
     async with guarded(api.store) as server:
         yield await FullInstallation(server.api).open()

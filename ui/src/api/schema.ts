@@ -20801,7 +20801,12 @@ export interface operations {
         };
         requestBody?: {
             content: {
-                /** @example {} */
+                /**
+                 * @example {
+                 *       "from": "2025-12-01",
+                 *       "to": "2025-12-07"
+                 *     }
+                 */
                 "application/json": components["schemas"]["RepairIn"];
             };
         };
@@ -20933,7 +20938,12 @@ export interface operations {
         };
         requestBody?: {
             content: {
-                /** @example {} */
+                /**
+                 * @example {
+                 *       "from": "2025-12-01",
+                 *       "to": "2025-12-07"
+                 *     }
+                 */
                 "application/json": components["schemas"]["RepairIn"];
             };
         };

@@ -88,7 +88,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         description="Runs their open periods, and those of their ancestors that these need, as one "
         "backfill for each job. Lists the periods that need a user's decision.",
         responses=response_docs(202, RepairOut, "The repair", 404, 409, 507, headers=REPLAYED),
-        openapi_extra=request_docs(RepairIn, {}, required=False, headers=[IDEMPOTENCY_KEY]),
+        openapi_extra=request_docs(RepairIn, _EXAMPLE, required=False, headers=[IDEMPOTENCY_KEY]),
     )
     @requires(Action.RETRY)
     async def start_repair(ref: JobRef, request: Request) -> Response:
@@ -102,7 +102,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         f"{_REPAIRS}:preview",
         summary="List what a repair would run and leave",
         responses=response_docs(200, RepairOut, "The periods", 404, 409),
-        openapi_extra=request_docs(RepairIn, {}, required=False),
+        openapi_extra=request_docs(RepairIn, _EXAMPLE, required=False),
     )
     @requires(Action.READ)
     async def preview_repair(ref: JobRef, request: Request) -> Response:

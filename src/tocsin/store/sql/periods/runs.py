@@ -25,6 +25,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, min_id_at_time
+from tocsin.store.sql.common.planner_hints import Likely
 from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, executions
 
 WINDOWS_READ = 20
@@ -45,7 +46,7 @@ _OF_JOB = select(*(_LIGHT.get(column.name, column) for column in executions.colu
     _run.job_id == bindparam("of")
 )
 # The bound on ids serves until an upgrade has added the index.
-_RERUNS = _OF_JOB.where(text(f"({RERUN})"), _run.id >= bindparam("floor"))
+_RERUNS = _OF_JOB.where(text(f"({RERUN})"), Likely(_run.id >= bindparam("floor")))
 _OF_PERIODS = union_all(
     _OF_JOB.where(in_ids(_run.id), _run.original_fire_time.is_(None), _run.retry_of.is_(None)),
     _RERUNS.where(_run.original_fire_time.in_(bindparam("times", expanding=True))),
