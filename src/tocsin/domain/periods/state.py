@@ -165,10 +165,10 @@ def _find_undone_state(
     return PeriodState.DROPPED, Cause.BEFORE_CREATION if is_early else Cause.NO_RUN, None
 
 
-def _creation_order(run: Execution) -> tuple[Millis, Millis]:
+def _creation_order(run: Execution) -> tuple[Millis, Millis, Millis]:
     """Order runs by creation. An inherited period's run is created long after its fire time."""
     wait, ended = run.parent_wait, run.finished_at or MAX_INSTANT
-    return min(max(run.fire_time, wait.since if wait else 0), ended), ended
+    return min(max(run.fire_time, wait.since if wait else 0), ended), ended, run.fire_time
 
 
 def _describe_progress(run: Execution) -> Cause:
