@@ -112,7 +112,6 @@ async def test_what_an_older_program_stored_is_kept(server: PostgresServer) -> N
                 Within(conn, statements).claim(claim_request(NOW), plan_fires)
     engine.dispose()
     assert migrate(url)
-    assert look(url, WITHOUT_PARTITIONS) == look(fresh, WITHOUT_PARTITIONS)
     shapes = look(
         url,
         "SELECT tablename, indexdef ~ 'owner, state' FROM pg_indexes "
@@ -124,7 +123,10 @@ async def test_what_an_older_program_stored_is_kept(server: PostgresServer) -> N
     await store.open()
     claimed = {one.job.name for one in await store.owned_claims("inc-a")}
     found = await store.get_jobs([running.id, once.id, done.id])
+    await store.leave("inc-a")
     await store.close()
+    assert migrate(url), "the last steps wait until the old node has left"
+    assert look(url, WITHOUT_PARTITIONS) == look(fresh, WITHOUT_PARTITIONS)
     assert claimed == {"running", "once"}
     assert found == {
         running.id: running,

@@ -9,6 +9,9 @@ CLUSTER_ID = "cluster_id"
 SAMPLED_UNTIL = "sampled_until"
 """When the store was upgraded from 0.1.0, which marked every ``traceparent`` as sampled."""
 
+PERIOD_HEADER_SINCE = "period_header_since"
+"""When the store was upgraded from a version whose calls had no header ``Tocsin-Period``."""
+
 
 async def ensure_cluster_id(store: MaintenanceStore, new_id: Callable[[], str]) -> str:
     """Return the cluster's permanent id, creating it with ``new_id`` on first use.

@@ -16,7 +16,7 @@ from tocsin.domain.jobs.parameters import lacks_values
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.slots import SlotLimiter
-from tocsin.services.common.store_metadata import SAMPLED_UNTIL
+from tocsin.services.common.store_metadata import PERIOD_HEADER_SINCE, SAMPLED_UNTIL
 from tocsin.services.jobs.creation import EnsureSigning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.store.port import AuditStore, Claim, MetadataReader
@@ -185,14 +185,19 @@ class TrialService(AuditedService[_Store]):
     async def reconstruct_request(self, job: Job, execution: Execution) -> SentRequest:
         """Rebuild the HTTP request that an execution last sent, or will send if it has not run."""
         last = execution.attempts[-1] if execution.attempts else None
-        upgraded = int(await self._store.get_metadata(SAMPLED_UNTIL) or 0)
-        return SentRequest(
-            request=self._show(
-                job,
-                execution,
-                1 if last is None else last.number,
-                execution.due if last is None else last.started_at,
-                sampled=last is not None and last.started_at < upgraded,
-            ),
-            current=job.version == execution.job_version,
+        request = self._show(
+            job,
+            execution,
+            1 if last is None else last.number,
+            execution.due if last is None else last.started_at,
+            sampled=await self._predates(last, SAMPLED_UNTIL),
         )
+        if request is not None and await self._predates(last, PERIOD_HEADER_SINCE):
+            headers = [header for header in request.headers if header[0] != "Tocsin-Period"]
+            request = replace(request, headers=headers)
+        return SentRequest(request=request, current=job.version == execution.job_version)
+
+    async def _predates(self, attempt: Attempt | None, upgrade: str) -> bool:
+        """Whether an attempt was made before the upgrade that a metadata key records."""
+        upgraded = int(await self._store.get_metadata(upgrade) or 0)
+        return attempt is not None and attempt.started_at < upgraded

@@ -1,5 +1,7 @@
 """Index the runs for earlier periods by their period."""
 
+import time
+
 import sqlalchemy as sa
 from alembic import op
 
@@ -19,4 +21,11 @@ def upgrade() -> None:
         if_not_exists=True,
         sqlite_where=where,
         postgresql_where=where,
+    )
+    # Earlier calls had no header Tocsin-Period, and their history shows that.
+    op.execute(
+        sa.text(
+            "INSERT INTO facts (name, value) SELECT 'period_header_since', :now "
+            "WHERE EXISTS (SELECT 1 FROM executions) ON CONFLICT DO NOTHING"
+        ).bindparams(now=str(time.time_ns() // 1_000_000))
     )
