@@ -34,8 +34,8 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         job.name,
         namespace=job.namespace,
         cause=". ".join(causes),
-        remedy=f"`{command}` shows its progress. Once it has ended, "
-        f"`tocsin jobs repair {job.name}` repeats what failed. `{command} --cancel` gives it up.",
+        remedy=f"`{command}` shows its progress. Once it has ended, backfill the range again to "
+        f"repeat what failed. `{command} --cancel` gives it up.",
     )
     return replace(problem, tags=job.spec.tags)
 
