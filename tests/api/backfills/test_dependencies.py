@@ -155,12 +155,16 @@ async def test_a_failed_parents_backfill_runs_although_another_parent_is_expecte
     assert await advance(site, "12T01:02") == ["load"]
 
 
-async def test_a_child_that_ran_on_old_data_is_repeated(site):
+async def run_load_before_feed(site, **report):
     await site.monitor("feed", schedule={"cron": NIGHTLY})
     await site.job("load", NIGHTLY)
-    await site.job("report", after=["load", FEED])
+    await site.job("report", after=["load", FEED], **report)
     await site.go("12T01:00")
     await site.end("load")
+
+
+async def test_a_child_that_ran_on_old_data_is_repeated(site):
+    await run_load_before_feed(site)
     assert await site.report("feed") == ["report"]
     await site.go("12T01:01")
     await backfill(site, "load", 12, downstream=True, all=True)
@@ -172,11 +176,7 @@ async def test_a_child_that_ran_on_old_data_is_repeated(site):
 
 
 async def test_a_child_waits_for_its_parents_repeat_and_runs_once(site):
-    await site.monitor("feed", schedule={"cron": NIGHTLY})
-    await site.job("load", NIGHTLY)
-    await site.job("report", after=["load", FEED])
-    await site.go("12T01:00")
-    await site.end("load")
+    await run_load_before_feed(site)
     await site.go("12T01:01")
     await backfill(site, "load", 12, downstream=True, all=True)
     assert await advance(site, "12T01:02") == ["load"]
@@ -190,11 +190,7 @@ async def test_a_child_waits_for_its_parents_repeat_and_runs_once(site):
 
 
 async def repeat_load_while_report_waits_for_feed(site):
-    await site.monitor("feed", schedule={"cron": NIGHTLY})
-    await site.job("load", NIGHTLY)
-    await site.job("report", after=["load", FEED], wait="1h")
-    await site.go("12T01:00")
-    await site.end("load")
+    await run_load_before_feed(site, wait="1h")
     await backfill(site, "load", 12, downstream=True, all=True)
     assert await advance(site, "12T01:01") == ["load"]
     await site.end("load")
