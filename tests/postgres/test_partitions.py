@@ -19,10 +19,10 @@ from tests.postgres.waiting import until_waiting
 from tests.support.build import DAY, HOUR, NOW, current_node, execution, job, node, succeed
 from tests.support.drive import add, claim, executions, record
 from tests.support.process import WAIT_TIMEOUT
+from tocsin.domain.backfills.selection import select_periods
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import TriggerKind
 from tocsin.domain.executions.retention import Retention
-from tocsin.domain.periods.identity import PeriodKey
 from tocsin.store.postgres import partitions
 from tocsin.store.transfer.endpoints import PostgresEndpoint
 
@@ -105,9 +105,9 @@ async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(store, s
         pass
 
     def read_runs(reader):
-        reader.require_history(OLD)
-        periods = reader.load_periods(of, [PeriodKey(row.fire_time) for row in rows])
-        return [run.id for period in periods.values() for run in period.runs]
+        times = [row.fire_time for row in rows]
+        selection = select_periods(reader, of, times, variant="", repeat=True)
+        return [run.id for period in selection.wanted for run in period.runs]
 
     with pytest.raises(Conflict, match="being moved"):
         await store.read_periods(read_runs, now=NOW)
