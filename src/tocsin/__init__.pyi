@@ -19,9 +19,12 @@ from tocsin.client import Invalid as Invalid
 from tocsin.client import Job as Job
 from tocsin.client import Monitor as Monitor
 from tocsin.client import NotFound as NotFound
+from tocsin.client import Period as Period
+from tocsin.client import PeriodGrid as PeriodGrid
 from tocsin.client import Pool as Pool
 from tocsin.client import Received as Received
 from tocsin.client import Refused as Refused
+from tocsin.client import Repair as Repair
 from tocsin.client import Repeated as Repeated
 from tocsin.client import Seen as Seen
 from tocsin.client import TocsinError as TocsinError

@@ -25,9 +25,12 @@ __all__ = [
     "Job",
     "Monitor",
     "NotFound",
+    "Period",
+    "PeriodGrid",
     "Pool",
     "Received",
     "Refused",
+    "Repair",
     "Repeated",
     "Seen",
     "TocsinError",
@@ -50,7 +53,7 @@ def __getattr__(name: str) -> object:
     if name == "__version__":
         return import_module("importlib.metadata").version(__name__.partition(".")[0])
     if name in __all__:
-        light = ("errors", "models", "receive")
+        light = ("errors", "models", "receive", "period_models")
         for submodule in (*light, "deferred", "_sync.client", "reporting", "_async.client"):
             module = import_module(f".{submodule}", __name__)
             if hasattr(module, name):

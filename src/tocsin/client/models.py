@@ -4,7 +4,7 @@
 """
 
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, fields
 from datetime import date, datetime
 from typing import Any
 
@@ -102,6 +102,25 @@ class Execution:
 
 
 @dataclass(frozen=True, kw_only=True)
+class ChildBackfill:
+    """The progress of a downstream job's backfill, in periods."""
+
+    job_id: str
+    job_name: str
+    state: str
+    total: int
+    succeeded: int
+    failed: int
+    blocked: int
+    remaining: int
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "ChildBackfill":
+        """Build a child's progress from its JSON object in an API response."""
+        return cls(**{member.name: data[member.name] for member in fields(cls)})
+
+
+@dataclass(frozen=True, kw_only=True)
 class Backfill:
     """A backfill and its progress, in periods."""
 
@@ -114,6 +133,10 @@ class Backfill:
     failed: int
     remaining: int
     waiting_for: str | None
+    blocked: int = 0
+    """The periods that did not run, because a parent had not done its own."""
+    children: Sequence[ChildBackfill] = ()
+    """The backfills that follow this one. ``state`` does not include them."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @property
@@ -125,7 +148,13 @@ class Backfill:
     def of(cls, data: Mapping[str, Any]) -> "Backfill":
         """Build a backfill from its JSON object in an API response."""
         names = ("id", "job_id", "state", "total", "succeeded", "failed", "remaining")
-        return cls(**{one: data[one] for one in names}, waiting_for=data["waiting_for"], data=data)
+        return cls(
+            **{name: data[name] for name in names},
+            waiting_for=data["waiting_for"],
+            blocked=data.get("blocked", 0),
+            children=tuple(map(ChildBackfill.of, data.get("children", ()))),
+            data=data,
+        )
 
 
 @dataclass(frozen=True, kw_only=True)

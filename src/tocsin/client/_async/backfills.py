@@ -18,7 +18,7 @@ class BackfillOptions(TypedDict, total=False):
     """The options of a backfill."""
 
     all: bool
-    """Also run the periods that have succeeded."""
+    """Also run the periods that are done, waived or unknown."""
     downstream: bool
     """Also run the jobs that wait for these periods."""
     params: Mapping[str, str | int | float | bool]
@@ -70,7 +70,11 @@ class AsyncBackfills:
         return Backfill.of(await self._transport.call("POST", path, body=body))
 
 
-def _request(start: Bound, end: Bound | None, options: BackfillOptions) -> dict[str, Any]:
+def format_range(start: Bound | None, end: Bound | None) -> dict[str, str | None]:
+    """Return a range as the API's ``from`` and ``to``."""
     bounds = {"from": start, "to": end}
-    texts = {key: one.isoformat() if isinstance(one, date) else one for key, one in bounds.items()}
-    return {**texts, **options}
+    return {name: at.isoformat() if isinstance(at, date) else at for name, at in bounds.items()}
+
+
+def _request(start: Bound, end: Bound | None, options: BackfillOptions) -> dict[str, Any]:
+    return {**format_range(start, end), **options}

@@ -9,6 +9,7 @@ from ..models import Event
 from .backfills import AsyncBackfills
 from .calendars import AsyncCalendars
 from .incidents import AsyncIncidents
+from .periods import AsyncPeriods, AsyncRepairs
 from .resources import AsyncExecutions, AsyncJobs, AsyncMonitors, AsyncPools
 from .transport import AsyncTransport
 
@@ -33,6 +34,8 @@ class AsyncClient:
         self._transport = transport
         self.jobs = AsyncJobs(transport)
         self.backfills = AsyncBackfills(transport)
+        self.periods = AsyncPeriods(transport)
+        self.repairs = AsyncRepairs(transport)
         self.executions = AsyncExecutions(transport)
         self.monitors = AsyncMonitors(transport)
         self.incidents = AsyncIncidents(transport)

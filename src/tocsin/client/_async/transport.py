@@ -88,7 +88,7 @@ class AsyncTransport:
         return result
 
     def show_warning(self, message: str) -> None:
-        """Log the server's warning about input that had no effect."""
+        """Log the server's warning about a request."""
         warn_once(self.server, message)
 
     async def exchange(

@@ -9,6 +9,7 @@ from ..models import Event
 from .backfills import Backfills
 from .calendars import Calendars
 from .incidents import Incidents
+from .periods import Periods, Repairs
 from .resources import Executions, Jobs, Monitors, Pools
 from .transport import Transport
 
@@ -33,6 +34,8 @@ class Client:
         self._transport = transport
         self.jobs = Jobs(transport)
         self.backfills = Backfills(transport)
+        self.periods = Periods(transport)
+        self.repairs = Repairs(transport)
         self.executions = Executions(transport)
         self.monitors = Monitors(transport)
         self.incidents = Incidents(transport)

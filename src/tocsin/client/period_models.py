@@ -1,0 +1,155 @@
+"""Typed API responses about periods and repairs. ``data`` holds the raw response."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
+from datetime import datetime
+from typing import Any
+
+
+@dataclass(frozen=True, kw_only=True)
+class Period:
+    """One piece of a job's work, and whether it has been done."""
+
+    fire_time: datetime
+    nominal_time: datetime
+    """The time before a calendar moved it."""
+    trigger_id: str | None
+    """The execution of the trigger that began it; ``None`` for a scheduled period."""
+    custom: bool
+    """Whether it has its own body or parameters."""
+    params: Mapping[str, str] = field(compare=False)
+    state: str
+    """``in_progress``, ``done``, ``uncertain``, ``open``, ``waived``, ``unknown``, ``dropped``."""
+    reason: str
+    description: str
+    """The reason as a sentence."""
+    execution_ids: Sequence[str]
+    """Its newest executions, newest first."""
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "Period":
+        """Build a period from its JSON object in an API response."""
+        names = ("trigger_id", "custom", "state", "reason", "description")
+        return cls(
+            **{name: data[name] for name in names},
+            fire_time=datetime.fromisoformat(data["fire_time"]),
+            nominal_time=datetime.fromisoformat(data["nominal_time"]),
+            params=data["params"] or {},
+            execution_ids=tuple(run["id"] for run in data["executions"]),
+            data=data,
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class GridRow:
+    """A job or monitor in the grid of a chain."""
+
+    kind: str
+    """``job`` or ``monitor``."""
+    id: str
+    name: str
+    parent_ids: Sequence[str]
+    cells: Sequence[Period | None]
+    """Its period in each column. Of several, it is the one that most needs attention."""
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "GridRow":
+        """Build a row from its JSON object in an API response."""
+        return cls(
+            kind=data["kind"],
+            id=data["id"],
+            name=data["name"],
+            parent_ids=tuple(data["parents"]),
+            cells=tuple(cell and Period.of(cell) for cell in data["cells"]),
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class PeriodGrid:
+    """The jobs and monitors that are linked to a job, by that job's periods."""
+
+    columns: Sequence[datetime]
+    """Oldest first."""
+    rows: Sequence[GridRow]
+    """Parents first."""
+    more_jobs: bool
+    """Whether distant jobs are left out."""
+    next_cursor: str | None
+    """The ``cursor`` for older periods."""
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "PeriodGrid":
+        """Build a grid from its JSON object in an API response."""
+        return cls(
+            columns=tuple(datetime.fromisoformat(key["fire_time"]) for key in data["columns"]),
+            rows=tuple(map(GridRow.of, data["rows"])),
+            more_jobs=data["more_jobs"],
+            next_cursor=data["next_cursor"],
+            data=data,
+        )
+
+
+@dataclass(frozen=True, kw_only=True)
+class RepairStep:
+    """The periods of one job that a repair runs, or awaits if they are in progress."""
+
+    job_id: str
+    job_name: str
+    total: int
+    periods: Sequence[Period]
+    """The oldest 100."""
+    backfill_id: str | None
+    """``None`` in a preview."""
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "RepairStep":
+        """Build a step from its JSON object in an API response."""
+        names = ("job_id", "job_name", "total", "backfill_id")
+        periods = tuple(map(Period.of, data["periods"]))
+        return cls(**{name: data[name] for name in names}, periods=periods)
+
+
+@dataclass(frozen=True, kw_only=True)
+class RemainingPeriod:
+    """A period that a repair leaves to a user's decision."""
+
+    job_id: str
+    job_name: str
+    period: Period
+    advice: str
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "RemainingPeriod":
+        """Build a remaining period from its JSON object in an API response."""
+        names = ("job_id", "job_name", "advice")
+        return cls(**{name: data[name] for name in names}, period=Period.of(data["period"]))
+
+
+@dataclass(frozen=True, kw_only=True)
+class Repair:
+    """What a repair runs, and what it leaves."""
+
+    total: int
+    """The periods of all steps."""
+    steps: Sequence[RepairStep]
+    """Parents first."""
+    remaining_total: int
+    remaining: Sequence[RemainingPeriod]
+    """The first 1,000."""
+    more: bool
+    """Whether a limit has left open periods to another repair."""
+    data: Mapping[str, Any] = field(repr=False, compare=False)
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "Repair":
+        """Build a repair from its JSON object in an API response."""
+        return cls(
+            total=data["total"],
+            steps=tuple(map(RepairStep.of, data["steps"])),
+            remaining_total=data["remaining_total"],
+            remaining=tuple(map(RemainingPeriod.of, data["remaining"])),
+            more=data["more"],
+            data=data,
+        )
