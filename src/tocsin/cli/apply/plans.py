@@ -5,7 +5,7 @@ from typing import Any, TypeAlias
 
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.remote.client import Client
-from tocsin.cli.remote.errors import ApiError
+from tocsin.cli.remote.errors import ApiError, requiring_version
 
 Plan: TypeAlias = Mapping[str, Any]
 Step: TypeAlias = Mapping[str, Any]
@@ -40,15 +40,8 @@ def apply_plan(client: Client, request: Mapping[str, Any], plan: Plan) -> Plan:
 
 def call_file_route(client: Client, method: str, path: str, **options: Any) -> Any:
     """Call a route that servers before 0.3.0 lack."""
-    try:
+    with requiring_version(client.server, "0.3.0", "plans or exports"):
         return client.call(method, path, **options)
-    except ApiError as error:
-        if error.status == 405 or (error.status == 404 and "nothing at" in error.message):
-            raise CommandFailed(
-                f"the server at {client.server} is older than 0.3.0",
-                hint="Upgrade it, or use the command line of its version.",
-            ) from None
-        raise
 
 
 def step_key(step: Step) -> str:

@@ -35,8 +35,9 @@ STATE_WORDS = {
     "claimed": "running",
     "held": "healthy",
     "lapsed": "unreachable",
+    "in_progress": "in progress",
 }
-"""The words that are shown for some of the API's states of executions and nodes."""
+"""The words that are shown for some of the API's states of executions, nodes and periods."""
 
 STATE_STYLES = {
     "succeeded": "green",
@@ -59,6 +60,10 @@ STATE_STYLES = {
     "completed": "dim",
     "retired": "yellow",
     "deleted": "dim",
+    "in progress": "cyan",
+    "done": "green",
+    "open": "bold red",
+    "uncertain": "yellow",
 }
 
 

@@ -1,6 +1,7 @@
 """The command ``tocsin jobs backfill``."""
 
 import time
+from contextlib import suppress
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -21,13 +22,15 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.jobs.definition import parse_pairs
 from tocsin.cli.jobs.parameters import JobRef
+from tocsin.cli.jobs.periods import RangeEnd, RangeStart, count_periods, print_periods
 from tocsin.cli.remote.api import connect, resource_path
-from tocsin.cli.remote.errors import errors_with_option_names
+from tocsin.cli.remote.errors import ApiError, errors_with_option_names
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
 
 MAX_FAILURES_SHOWN = 5
+MAX_PERIODS_SHOWN = 10
 
 _OPTIONS = {"from": "--from", "to": "--to", "params": "--param", "downstream": "--downstream"}
 
@@ -35,20 +38,10 @@ _OPTIONS = {"from": "--from", "to": "--to", "params": "--param", "downstream": "
 def backfill(
     *,
     job: JobRef,
-    start: Annotated[
-        str | None,
-        typer.Option(
-            "--from",
-            metavar="DATE",
-            help="The first day or time, in the job's time zone: 2026-12-01 or '2026-12-01 08:30'.",
-        ),
-    ] = None,
-    end: Annotated[
-        str | None,
-        typer.Option("--to", metavar="DATE", help="The last day or time.", show_default="now"),
-    ] = None,
+    start: RangeStart = None,
+    end: RangeEnd = None,
     everything: Annotated[
-        bool, typer.Option("--all", help="Run all periods, even those that have succeeded.")
+        bool, typer.Option("--all", help="Also run done, waived and unknown periods.")
     ] = False,
     param: Annotated[
         list[str] | None,
@@ -68,7 +61,7 @@ def backfill(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Run past periods that have no success. Without --from, show the progress."""
+    """Run past periods that are not done. Without --from, show the progress."""
     if start is None and (end is not None or everything or param or downstream or dry_run):
         raise usage_error("--from: is required to start or preview a backfill")
     if cancel and (start is not None or wait):
@@ -83,7 +76,6 @@ def backfill(
         "params": params,
         "downstream": downstream,
     }
-    followers: dict[str, Item] = {}
     with connect(server) as client, errors_with_option_names(_OPTIONS):
         if dry_run:
             (print_json if as_json else _print_preview)(
@@ -98,30 +90,61 @@ def backfill(
             print_note(f"{job} has no backfill; start one with --from")
             return
         if wait:
-            found = _wait_for_end(client, path, found)
-            for name in found["downstream"]:
-                path = resource_path("jobs", name, "backfills")
-                followers[name] = _wait_for_end(client, path, client.get(path)["items"][0])
-    if as_json:
-        print_json(found)
-    else:
-        _print_backfill(job, found)
-        for name, one in followers.items():
-            print_line(f"{name}: {_describe_progress(one)}")
-        if start is not None and found["state"] == "running":
-            print_note(f"'tocsin jobs backfill {job}' shows the progress")
-    if wait and any(one["state"] != "succeeded" for one in (found, *followers.values())):
+            found = wait_for_backfill(client, job, found["id"], job, with_children=True)
+        children = _list_children(client, found)
+        if as_json:
+            print_json(found)
+        else:
+            _print_backfill(job, found, children, _list_periods(client, found))
+            if start is not None and _combine_states(found, children) == "running":
+                print_note(f"'tocsin jobs backfill {job}' shows the progress")
+    if wait and _combine_states(found, children) != "succeeded":
         raise typer.Exit(int(ExitCode.FAILED))
 
 
-def _wait_for_end(client: "Client", path: str, found: Item) -> Item:
-    with error_console().status(_describe_progress(found)) as status:
-        while found["state"] == "running":
-            time.sleep(0.5)
-            found = next(one for one in client.get(path)["items"] if one["id"] == found["id"])
-            waiting = f"; waiting for {found['waiting_for']}" if found["waiting_for"] else ""
-            status.update(_describe_progress(found) + waiting)
-    return found
+def wait_for_backfill(
+    client: "Client", job: str, backfill_id: str, name: str, *, with_children: bool = False
+) -> Item:
+    """Poll a job's backfill until it ends, and return it. The progress line shows ``name``."""
+    path, pause_s = resource_path("jobs", job, "backfills"), 0.05
+    with error_console().status(name) as status:
+        while True:
+            found: Item = {item["id"]: item for item in client.get(path)["items"]}[backfill_id]
+            children = _list_children(client, found) if with_children else []
+            parts = ({**found, "job_name": name}, *children)
+            active = next((part for part in parts if part["state"] == "running"), None)
+            if active is None:
+                return found
+            waiting = f"; waiting for {cause}" if (cause := active.get("waiting_for")) else ""
+            status.update(Text(f"{active['job_name']}: {_describe_progress(active)}{waiting}"))
+            time.sleep(pause_s)
+            pause_s = min(pause_s * 1.5, 1.0)
+
+
+def _list_children(client: "Client", found: Item) -> list[Item]:
+    """Return the progress of the backfills that follow one. Older servers only name their jobs."""
+    if "children" in found:
+        return list(found["children"])
+    return [
+        {**client.get(resource_path("jobs", name, "backfills"))["items"][0], "job_name": name}
+        for name in found["downstream"]
+    ]
+
+
+def _list_periods(client: "Client", found: Item) -> Item:
+    """Return the newest page of the periods in a backfill's range."""
+    query = {"from": found["first"], "to": found["last"], "limit": MAX_PERIODS_SHOWN}
+    with suppress(ApiError):  # Older servers lack the route.
+        page: Item = client.get(resource_path("jobs", found["job_id"], "periods"), **query)
+        return page
+    return {"items": [], "next_cursor": None}
+
+
+def _combine_states(found: Item, children: list[Item]) -> str:
+    """Return the state of a backfill as a whole. It succeeds only if its children do."""
+    states = [part["state"] for part in (found, *children)]
+    unsuccessful = (state for state in states if state != "succeeded")
+    return "running" if "running" in states else next(unsuccessful, "succeeded")
 
 
 def _print_preview(preview: Item) -> None:
@@ -132,26 +155,25 @@ def _print_preview(preview: Item) -> None:
         print_line(f"and {more:,} more")
     reasons = {"succeeded": preview["succeeded"], "unfinished": preview["unfinished"]}
     left_out = ", ".join(f"{count:,} {word}" for word, count in reasons.items() if count)
-    summary = f"would run {preview['total']:,} of {_count_periods(preview['scheduled'])}"
+    summary = f"would run {preview['total']:,} of {count_periods(preview['scheduled'])}"
     print_line(f"{summary}; left out: {left_out}" if left_out else summary)
     for name, count in preview["downstream"].items():
-        print_line(f"and then {_count_periods(count)} of {name}")
+        print_line(f"and then {count_periods(count)} of {name}")
 
 
-def _print_backfill(job: str, found: Item) -> None:
+def _print_backfill(job: str, found: Item, children: list[Item], periods: Item) -> None:
     zone, table = load_zone(found["timezone"]), DetailView()
     out = console()
-    out.print(Text(f"Backfill of {job}  ", style="bold").append_text(format_state(found["state"])))
+    title = Text(f"{'Repair' if found.get('repair') else 'Backfill'} of {job}  ", style="bold")
+    out.print(title.append_text(format_state(_combine_states(found, children))))
     out.print()
     table.add("From", format_in_zone(found["first"], zone))
     table.add("To", format_in_zone(found["last"], zone))
     if found["params"]:
         table.add("Parameters", ", ".join(map("=".join, found["params"].items())))
-    if found["downstream"]:
-        table.add("Downstream", ", ".join(found["downstream"]))
     table.add("Progress", _describe_progress(found))
     if found["left_out"]:
-        table.add("Left out", f"{_count_periods(found['left_out'])} that other runs cover")
+        table.add("Left out", f"{count_periods(found['left_out'])} that other runs cover")
     if period := found["next_period"]:
         label = "Next" if found["state"] == "running" else "Stopped at"
         table.add("Running" if found["execution_id"] else label, format_in_zone(period, zone))
@@ -159,25 +181,42 @@ def _print_backfill(job: str, found: Item) -> None:
         table.add("", f"execution {found['execution_id']}")
     if found["waiting_for"]:
         table.add("Waiting for", found["waiting_for"])
-    failures = found["failures"]
-    for index, one in enumerate(failures[:MAX_FAILURES_SHOWN]):
-        table.add(
-            "" if index else "Failed", f"{format_in_zone(one['fire_time'], zone)}  {one['error']}"
-        )
-    if len(failures) > MAX_FAILURES_SHOWN:
-        table.add("", f"and {len(failures) - MAX_FAILURES_SHOWN} more")
+    listed = {run["id"] for period in periods["items"] for run in period["executions"]}
+    unlisted = [failure for failure in found["failures"] if failure["execution_id"] not in listed]
+    add_failure_rows(table, {**found, "failures": unlisted}, label="Failed")
+    for index, child in enumerate(children):
+        result = Text(f"{child['job_name']}: ").append_text(format_result(child))
+        table.add("" if index else "Downstream", result)
     started = format_relative_time(found["created_at"], now_ms())
     table.add("Started", f"{started} by {found['created_by']}")
     table.print()
+    if periods["items"]:
+        out.print()
+        print_periods(periods["items"], zone, header=True)
+    if periods["next_cursor"]:
+        print_note(f"the newest {MAX_PERIODS_SHOWN}; 'tocsin jobs periods {job}' shows more")
+
+
+def add_failure_rows(table: DetailView, found: Item, *, label: str) -> None:
+    """Add a backfill's first failed periods, with their errors, to a detail view."""
+    zone, failures = load_zone(found["timezone"]), found["failures"]
+    for index, failure in enumerate(failures[:MAX_FAILURES_SHOWN]):
+        period = format_in_zone(failure["fire_time"], zone)
+        table.add("" if index else label, f"{period}  {failure['error']}")
+    if len(failures) > MAX_FAILURES_SHOWN:
+        table.add("", f"and {len(failures) - MAX_FAILURES_SHOWN} more")
+
+
+def format_result(found: Item) -> Text:
+    """Summarize a backfill's progress, in the colour of its state."""
+    state = found["state"]
+    suffix = f" ({state})" if state in {"running", "cancelled"} else ""
+    return Text(_describe_progress(found) + suffix, style=format_state(state).style)
 
 
 def _describe_progress(found: Item) -> str:
     if not found["total"]:
         return "nothing to run"
-    text = f"{found['succeeded']:,} of {_count_periods(found['total'])} succeeded"
+    text = f"{found['succeeded']:,} of {count_periods(found['total'])} succeeded"
     others = {"failed": found["failed"], "blocked by a parent": found["blocked"]}
     return ", ".join([text, *(f"{count:,} {words}" for words, count in others.items() if count)])
-
-
-def _count_periods(count: int) -> str:
-    return f"{count:,} period{'' if count == 1 else 's'}"

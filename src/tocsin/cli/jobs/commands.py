@@ -47,7 +47,9 @@ from tocsin.cli.jobs.details import print_confirmation, print_execution, print_j
 from tocsin.cli.jobs.ndjson_import import import_jobs
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
 from tocsin.cli.jobs.parents import format_job_schedule
+from tocsin.cli.jobs.periods import periods
 from tocsin.cli.jobs.preview import preview
+from tocsin.cli.jobs.repair import repair
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
 from tocsin.cli.remote.api import connect, resource_path
@@ -153,6 +155,7 @@ def show(job: JobRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) 
     show_with_pause(server, path, print_job, as_json=as_json, with_children=True)
 
 
+app.command(rich_help_panel=READ_PANEL)(periods)
 app.command(rich_help_panel=READ_PANEL)(preview)
 app.command(rich_help_panel=WRITE_PANEL)(create)
 app.command("update", rich_help_panel=WRITE_PANEL)(update)
@@ -251,8 +254,7 @@ def trigger(
 
 
 app.command(rich_help_panel=CONTROL_PANEL)(backfill)
-
-
+app.command(rich_help_panel=CONTROL_PANEL)(repair)
 app.command("trigger-url", rich_help_panel=CONTROL_PANEL)(trigger_url)
 
 

@@ -31,6 +31,12 @@ from tocsin.domain.instant import Millis
 
 _MAX_BODY = 2_000
 _OUTPUT_LINES = 10
+_REASONS = {
+    "superseded": "a user started another run for its period",
+    "replaced": "the job's next run took its place",
+    "not_needed": "the original of a standby has run",
+}
+"""The reasons whose names do not explain them."""
 _HOLDS = (("Resumes", "paused_until"), ("Skips", "skipped_fire_at"))
 
 
@@ -151,7 +157,7 @@ def print_execution(execution: Item) -> None:
     if of := execution.get("retry_of"):
         table.add("Retry of", str(of))
     if reason := execution.get("reason"):
-        table.add("Reason", str(reason))
+        table.add("Reason", f"{reason}: {_REASONS[reason]}" if reason in _REASONS else str(reason))
     add_wait_rows(table, execution, now)
     if wait := execution.get("pool_wait"):
         table.add("Waiting for", Text(f"the pool {wait['pool']}: {wait['description']}"))

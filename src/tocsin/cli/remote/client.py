@@ -72,7 +72,7 @@ class Client(Transport):
         return json.dumps(body).encode()  # The server reports NaN and invalid Unicode.
 
     def show_warning(self, message: str) -> None:
-        """Print the server's warning about input that had no effect."""
+        """Print the server's warning about a request."""
         print_note(f"warning: {message}")
 
     def __enter__(self) -> Self:

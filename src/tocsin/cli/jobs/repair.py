@@ -1,0 +1,142 @@
+"""The command ``tocsin jobs repair``."""
+
+from typing import TYPE_CHECKING, Annotated
+
+import typer
+from rich.text import Text
+
+from tocsin.cli.common.failure import ExitCode, usage_error
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
+from tocsin.cli.common.times import load_zone
+from tocsin.cli.display.output import (
+    DetailView,
+    Item,
+    console,
+    print_json,
+    print_line,
+    print_note,
+    single_line,
+)
+from tocsin.cli.jobs.backfill import add_failure_rows, format_result, wait_for_backfill
+from tocsin.cli.jobs.parameters import JobRef
+from tocsin.cli.jobs.periods import (
+    PERIODS_VERSION,
+    RangeEnd,
+    RangeStart,
+    count_periods,
+    print_periods,
+)
+from tocsin.cli.remote.api import connect, resource_path
+from tocsin.cli.remote.errors import errors_with_option_names, requiring_version
+
+if TYPE_CHECKING:
+    from tocsin.cli.remote.client import Client
+
+MAX_SHOWN = 10
+"""Periods for each job, except in a dry run."""
+
+
+def repair(
+    *,
+    job: JobRef,
+    start: RangeStart = None,
+    end: RangeEnd = None,
+    dry_run: Annotated[
+        bool, typer.Option("--dry-run", help="Only list what would run and what would remain.")
+    ] = False,
+    wait: Annotated[
+        bool,
+        typer.Option("--wait", "-w", help="Wait for the end, and fail if a period remains undone."),
+    ] = False,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
+    """Run the open periods of a job and its descendants, parents first."""
+    if dry_run and wait:
+        raise usage_error("--wait: cannot be combined with --dry-run")
+    path, request = resource_path("jobs", job, "repairs"), {"from": start, "to": end}
+    with connect(server) as client, errors_with_option_names({"from": "--from", "to": "--to"}):
+        with requiring_version(client.server, PERIODS_VERSION, "repairs"):
+            found = client.call("POST", f"{path}:preview" if dry_run else path, body=request)
+        if not as_json:
+            _print_steps(found, dry_run=dry_run)
+        if wait and found["steps"]:
+            found["steps"] = [_wait_for_step(client, step) for step in found["steps"]]
+            # A run of the repair may itself have left a period to the user.
+            after = client.call("POST", f"{path}:preview", body=request)
+            found |= {name: after[name] for name in ("remaining", "remaining_total")}
+            if not as_json:
+                _print_results(found["steps"])
+    if as_json:
+        print_json(found)
+    else:
+        _print_remaining(found, dry_run=dry_run)
+        if (steps := found["steps"]) and not (dry_run or wait):
+            name = steps[0]["job_name"] if len(steps) == 1 else "JOB"
+            print_note(f"'tocsin jobs backfill {name}' shows a job's progress")
+    if wait and not _is_complete(found):
+        raise typer.Exit(int(ExitCode.FAILED))
+
+
+def _wait_for_step(client: "Client", step: Item) -> Item:
+    ended = wait_for_backfill(client, step["job_id"], step["backfill_id"], step["job_name"])
+    return {**step, "backfill": ended}
+
+
+def _is_complete(found: Item) -> bool:
+    succeeded = all(step["backfill"]["state"] == "succeeded" for step in found["steps"])
+    return succeeded and not (found["remaining_total"] or found["more"])
+
+
+def _print_steps(found: Item, *, dry_run: bool) -> None:
+    steps = found["steps"]
+    if not steps:
+        print_line("nothing can be repaired" if found["remaining_total"] else "nothing to repair")
+        return
+    verb = "would repair" if dry_run else "repairing"
+    print_line(f"{verb} {count_periods(found['total'])}{', in this order' * (len(steps) > 1)}:")
+    for number, step in enumerate(steps, 1):
+        title = Text(f"\n{number}. {step['job_name']}", style="bold")
+        console().print(title, count_periods(step["total"]), sep="  ", soft_wrap=True)
+        shown = step["periods"] if dry_run else step["periods"][:MAX_SHOWN]
+        print_periods(shown, load_zone(step["timezone"]), indent=3)
+        if more := step["total"] - len(shown):
+            print_line(f"   and {more:,} more")
+
+
+def _print_results(steps: list[Item]) -> None:
+    table = DetailView()
+    for step in steps:
+        table.add(step["job_name"], format_result(step["backfill"]))
+        add_failure_rows(table, step["backfill"], label="")
+    print_line("")
+    table.print()
+
+
+def _print_remaining(found: Item, *, dry_run: bool) -> None:
+    if total := found["remaining_total"]:
+        heading = f"\n{count_periods(total)} {'needs' if total == 1 else 'need'} your decision:"
+        console().print(Text(heading, style="yellow"))
+        by_job: dict[str, list[Item]] = {}
+        for item in found["remaining"]:
+            by_job.setdefault(item["job_name"], []).append(item)
+        for name, items in by_job.items():
+            console().print(Text(f"\n{name}", style="bold"), soft_wrap=True)
+            for item in items if dry_run else items[:MAX_SHOWN]:
+                print_periods([item["period"]], load_zone(item["timezone"]), indent=3)
+                _print_advice(item["advice"])
+                total -= 1
+        if total:
+            print_line(f"\nand {total:,} more{'' if dry_run else '; --dry-run lists them'}")
+    if found["more"]:
+        print_note("more periods are open than one repair takes; repair again after its end")
+
+
+def _print_advice(advice: str) -> None:
+    """Print advice with its command on a line of its own, unbroken, so that it can be copied."""
+    out = console()
+    words, _, command = single_line(advice).partition(" `")
+    for line in Text(words + ":" * bool(command)).wrap(out, max(20, out.width - 3)):
+        print_line(f"   {line.plain.rstrip()}")
+    if command:
+        print_line(f"     {command.removesuffix('`.')}")

@@ -1,0 +1,179 @@
+"""Periods and repairs through the command line and the library, at 80 columns."""
+
+import json
+import os
+import shlex
+from datetime import UTC, date, datetime
+
+import pytest
+
+from tests.support.process import KEY
+from tests.unit.cli.fake_api import Answer, serving_fake
+from tocsin.client import Client, Conflict, Invalid
+
+RANGE = ("--from", "2024-03-30", "--to", "2024-03-31")
+FAILED = """\
+PERIOD                        STATE  REASON
+Sun 2024-03-31 03:00:00 CEST  open   Its run failed: HTTP 500 Internal Server
+                                     Error (expected 2xx).
+Sat 2024-03-30 03:00:00 CET   done   A run succeeded.
+"""
+STEPS = """\
+2 periods, in this order:
+
+1. dump  1 period
+   Sun 2024-03-31 03:00:00 CEST  open  Its run failed: HTTP 500 Internal Server
+                                       Error (expected 2xx).
+
+2. purge  1 period
+   Sun 2024-03-31 03:00:00 CEST  open  Its run gave up waiting for dump.
+"""
+
+
+@pytest.fixture
+def target(shell, monkeypatch):
+    """The target of the chain ``dump``, ``purge``."""
+    monkeypatch.setenv("COLUMNS", "80")
+    with serving_fake() as fake:
+        once = ("--max-attempts", "1", "--url")
+        schedule = ("--cron", "0 3 * 3 *", "--tz", "Europe/Berlin")
+        shell.run("jobs", "create", "dump", *schedule, *once, f"{fake.url}/dump")
+        shell.run("jobs", "create", "purge", "--after", "dump", *once, f"{fake.url}/purge")
+        fake.on("POST", "/dump", {})
+        fake.on("POST", "/purge", {})
+        yield fake
+
+
+def fail_second_day(shell, target):
+    target.on("POST", "/dump", {}, Answer(status=500))
+    return shell.run("jobs", "backfill", "dump", *RANGE, "--downstream", "--wait", status=1)
+
+
+def test_periods_are_listed_with_their_reasons_and_runs(shell, target):
+    assert shell.run("jobs", "periods", "dump", "--to", "2024-12-31") == (
+        "dump has no such periods\n"
+    )
+    fail_second_day(shell, target)
+    assert shell.run("jobs", "periods", "dump", *RANGE) == (
+        "'tocsin jobs repair dump --dry-run' shows what a repair would run\n" + FAILED
+    )
+    assert "Sun 2024-03-31 03:00:00 CEST  open" in shell.run("jobs", "periods", "purge")
+    assert "the newest 1;" in shell.run("jobs", "periods", "dump", "-n", "1")
+
+    period = json.loads(shell.run("jobs", "periods", "dump", "-s", "open", "--json"))
+    (run,) = period["executions"]
+    listed = shell.run("jobs", "periods", "dump", "-s", "open", "-s", "in-progress", "--runs")
+    assert listed.endswith(f"(expected 2xx).\n  {run['id']}  backfill  failed\n")
+
+
+def test_a_repair_runs_the_parent_first_and_nothing_twice(shell, target):
+    fail_second_day(shell, target)
+    target.asked.clear()
+    assert shell.run("jobs", "repair", "dump", "--dry-run") == f"would repair {STEPS}"
+    assert shell.run("jobs", "repair", "dump", "--to", "2024-03-30") == "nothing to repair\n"
+
+    again = shell.run("jobs", "repair", "dump", "--wait", status=1)
+    assert "purge  0 of 1 period succeeded, 1 blocked by a parent" in again
+    assert target.calls() == ["POST /dump"]
+
+    target.on("POST", "/dump", {})
+    assert shell.run("jobs", "repair", "purge", "--wait") == (
+        f"repairing {STEPS}\ndump   1 of 1 period succeeded\npurge  1 of 1 period succeeded\n"
+    )
+    assert shell.run("jobs", "repair", "dump", "--wait") == "nothing to repair\n"
+    assert target.calls() == ["POST /dump", "POST /dump", "POST /purge"]
+    assert shell.run("jobs", "backfill", "dump").startswith("Repair of dump  succeeded\n")
+
+
+def test_a_repair_lists_what_it_leaves_with_a_command_that_works(shell, target):
+    fail_second_day(shell, target)
+    shell.run("jobs", "pause", "dump")
+    left = shell.run("jobs", "repair", "dump", "--wait", status=1)
+    assert left.startswith("nothing can be repaired\n\n2 periods need your decision:\n")
+    assert "   Resume the job, and repair again.\n" in left
+    assert max(map(len, left.splitlines())) <= 80
+    program, *command = shlex.split(left.splitlines()[-1])
+    assert (program, *command[:3]) == ("tocsin", "jobs", "trigger", "purge")
+    shell.run(*command, "--wait")
+    found = json.loads(shell.run("jobs", "repair", "dump", "--json"))
+    assert [item["job_name"] for item in found["remaining"]] == ["dump"]
+
+
+def test_a_backfill_shows_its_periods_and_fails_with_its_child(shell, target):
+    target.on("POST", "/purge", Answer(status=500))
+    waited = shell.run("jobs", "backfill", "dump", *RANGE, "--downstream", "--wait", status=1)
+    for shown in (waited, shell.run("jobs", "backfill", "dump")):
+        assert shown.startswith("Backfill of dump  failed\n")
+        assert "Progress    2 of 2 periods succeeded\n" in shown
+        assert "Downstream  purge: 0 of 2 periods succeeded, 2 failed\n" in shown
+        assert shown.endswith("Sat 2024-03-30 03:00:00 CET   done   A run succeeded.\n")
+    assert shell.run("jobs", "backfill", "purge").count("HTTP 500") == 2
+
+
+@pytest.mark.parametrize(
+    ("command", "status", "message"),
+    [
+        ("periods dump --state late", 2, "--state"),
+        ("periods dump --from yesterday", 2, "--from: 'yesterday' is invalid"),
+        ("periods dmp", 4, "Did you mean 'dump'?"),
+        ("repair dump --from 2999-01-01", 2, "--from: '2999-01-01' is in the future"),
+        ("repair dump --dry-run --wait", 2, "--wait: cannot be combined"),
+        ("repair dmp", 4, "Did you mean 'dump'?"),
+    ],
+)
+def test_an_error_names_its_cause(shell, command, status, message):
+    shell.run("jobs", "create", "dump", "--cron", "0 3 * 3 *", "--log", "x")
+    assert message in shell.run("jobs", *command.split(), status=status)
+
+
+@pytest.mark.parametrize("command", ["periods", "repair"])
+def test_a_server_without_the_routes_is_reported_as_too_old(command, capsys):
+    with serving_fake() as old:
+        assert old.tocsin("jobs", command, "dump") == 1
+    assert "is older than 0.4.0" in capsys.readouterr().err
+
+
+def test_the_library_lists_periods_and_repairs_them(server, shell, target):
+    fail_second_day(shell, target)
+    days = [datetime(2024, 3, 30, 2, tzinfo=UTC), datetime(2024, 3, 31, 1, tzinfo=UTC)]
+    namespace = os.environ["TOCSIN_NAMESPACE"]
+    with Client(f"127.0.0.1:{server.port}", key=KEY, namespace=namespace) as client:
+        (backfill,) = client.backfills.list("dump")
+        assert [(child.job_name, child.blocked) for child in backfill.children] == [("purge", 1)]
+        assert client.backfills.list("purge")[0].blocked == 1
+
+        failed, done = client.periods.list("dump", date(2024, 3, 1), "2024-03-31")
+        assert [(done.fire_time, done.state), (failed.fire_time, failed.state)] == [
+            (days[0], "done"),
+            (days[1], "open"),
+        ]
+        assert list(client.periods.list("dump", state=["open", "uncertain"])) == [failed]
+        assert client.executions.get(failed.execution_ids[0]).state == "failed"
+        grid = client.periods.grid("purge")
+        assert list(grid.columns[:2]) == days
+        assert [(row.name, row.cells[1].reason) for row in grid.rows] == [
+            ("dump", "failed"),
+            ("purge", "upstream"),
+        ]
+
+        preview = client.repairs.preview("dump")
+        assert [(step.job_name, step.total) for step in preview.steps] == [
+            ("dump", 1),
+            ("purge", 1),
+        ]
+        with pytest.raises(ValueError, match="a preview does not run"):
+            client.repairs.wait(preview)
+        with pytest.raises(Invalid, match="from"):
+            client.repairs.start("dump", date(2999, 1, 1))
+
+        shell.run("pools", "set", "db", "--concurrency", "0")
+        client.jobs.update("dump", pool="db")
+        repair = client.repairs.start("dump")
+        with pytest.raises(TimeoutError):
+            client.repairs.wait(repair, timeout=0)
+        with pytest.raises(Conflict):
+            client.repairs.start("dump")
+        target.on("POST", "/dump", {})
+        shell.run("pools", "set", "db", "--concurrency", "1")
+        assert [step.state for step in client.repairs.wait(repair, timeout=60)] == ["succeeded"] * 2
+        assert client.repairs.preview("dump").total == 0
