@@ -1,6 +1,8 @@
 """The command line and the client library show the server's warnings."""
 
-from tests.unit.cli.fake_api import Answer, api_fixture
+import pytest
+
+from tests.unit.cli.fake_api import Answer, a_job, an_execution, api_fixture
 from tocsin.client import Client
 
 api = api_fixture
@@ -13,6 +15,23 @@ def test_the_command_line_prints_a_warning_each_time(api, capsys):
     for _ in range(2):
         assert api.tocsin("jobs", "delete", "old") == 0
         assert capsys.readouterr() == ("deleted old\n", f"warning: DELETE /jobs/old: {WARNING}\n")
+
+
+@pytest.mark.parametrize("output", [[], ["--json"]])
+@pytest.mark.parametrize(
+    ("command", "method", "path"),
+    [
+        ("trigger pay --for 2024-03-25", "POST", "/jobs/pay/trigger"),
+        ("skip pay", "POST", "/jobs/pay/skip"),
+        ("pause pay", "POST", "/jobs/pay/pause"),
+        ("update pay --every 1h", "PATCH", "/jobs/pay"),
+    ],
+)
+def test_a_change_of_a_job_prints_the_warning(api, capsys, command, method, path, output):
+    body = an_execution() if "trigger" in path else a_job("pay")
+    api.on(method, path, Answer(body, headers={"Tocsin-Warning": "this cancels a waiting run"}))
+    assert api.tocsin("jobs", *command.split(), *output) == 0
+    assert f"warning: {method} {path}: this cancels a waiting run\n" in capsys.readouterr().err
 
 
 def test_the_client_logs_a_warning_once(api, caplog):
