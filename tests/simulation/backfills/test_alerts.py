@@ -40,6 +40,22 @@ def test_failures_open_one_incident_that_ends_when_their_periods_have_succeeded(
     simulate(story, store)
 
 
+def test_the_repair_that_the_incident_advises_closes_it():
+    async def story(site):
+        await site.add_job()
+        site.fails = lambda call: call.period == NOONS[1]
+        await site.backfill()
+        await asyncio.sleep(2 * ALERT_WITHIN)
+        (problem,) = await site.problems()
+        assert "`tocsin jobs repair load` repeats what failed. " in problem["remedy"]
+        site.fails = lambda call: False
+        await site.api("POST", "/jobs/load/repairs")
+        await asyncio.sleep(ALERT_WITHIN)
+        assert (site.periods()[7:], site.events()) == ([NOONS[1]], ["opened", "closed"])
+
+    simulate(story)
+
+
 def test_ten_failures_in_a_row_stop_it_and_cancelling_gives_them_up():
     async def story(site):
         await site.add_job()
@@ -48,7 +64,9 @@ def test_ten_failures_in_a_row_stop_it_and_cancelling_gives_them_up():
         done = await site.finish()
         assert (done["state"], done["failed"], done["remaining"]) == ("failed", 10, 21)
         await asyncio.sleep(ALERT_WITHIN)
-        assert "has stopped" in (await site.problems())[0]["cause"]
+        (problem,) = await site.problems()
+        assert "has stopped" in problem["cause"]
+        assert "another backfill runs the rest" in problem["remedy"]
         await site.api("POST", "/jobs/load/backfills:cancel")
         await asyncio.sleep(ALERT_WITHIN)
         assert [one["closing"] for one in await site.incidents()] == ["paused"]

@@ -30,12 +30,14 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     if not causes or not is_watched(backfill, job):
         return None
     command = f"tocsin jobs backfill {job.name}"
+    repair = f"`tocsin jobs repair {job.name}` repeats what failed"
+    rest = ", and another backfill runs the rest" if backfill.remaining else ""
     problem = BACKFILL_FAILING.problem(
         job.name,
         namespace=job.namespace,
         cause=". ".join(causes),
-        remedy=f"`{command}` shows its progress. Once it has ended, backfill the range again to "
-        f"repeat what failed. `{command} --cancel` gives it up.",
+        remedy=f"`{command}` shows its progress. Once it has ended, {repair}{rest}. "
+        f"`{command} --cancel` gives it up.",
     )
     return replace(problem, tags=job.spec.tags)
 
