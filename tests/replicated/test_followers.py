@@ -35,6 +35,7 @@ def test_followers_answer_as_the_leader_does(tmp_path: Path) -> None:
         the_caller_stays_who_it_is(one, other)
         events_come_from_the_leader(leader, one)
         streams_are_answered_while_they_come(one)
+        a_repair_is_started_and_read_on_followers(one, other)
         limits_hold(one)
         the_port_of_nodes_is_for_nodes(leader, one)
         commands_on_the_file_go_through_the_leader(one)
@@ -115,6 +116,23 @@ def streams_are_answered_while_they_come(one: Member) -> None:
         assert any(b'"line":1,"status":201' in said for said in answers)
         pool.submit(line.sendall, chunk(2_999) + chunk(0))
         assert any(b'"complete":true,"created":3000' in said for said in answers)
+
+
+def a_repair_is_started_and_read_on_followers(one: Member, other: Member) -> None:
+    def states() -> list[str]:
+        rows = other.get("/jobs/dump/periods:grid")["rows"]
+        return [cell["state"] for row in rows for cell in row["cells"] if cell]
+
+    one.client.put("/api/v1/pools/db", json={"concurrency": 0}).raise_for_status()
+    one.post("/jobs", {"name": "dump", "target": {"log": "x"}, "pool": "db"})
+    one.post("/jobs", {"name": "purge", "target": {"log": "x"}, "after": ["dump"]})
+    run = one.post("/jobs/dump/trigger", expect=202)
+    one.post(f"/executions/{run['id']}/cancel", expect=200)
+    assert "open   Its run was cancelled." in command(other, "jobs", "periods", "dump").stdout
+    one.client.put("/api/v1/pools/db", json={"concurrency": 1}).raise_for_status()
+    repaired = command(one, "jobs", "repair", "dump", "--wait")
+    assert repaired.returncode == 0, repaired.stdout
+    assert states() == ["done", "done"]
 
 
 def limits_hold(one: Member) -> None:

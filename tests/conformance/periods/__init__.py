@@ -1,0 +1,1 @@
+"""Reading periods, and the backfills that run them."""
