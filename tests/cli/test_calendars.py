@@ -1,7 +1,7 @@
 """``tocsin calendars``, the schedule options, ``rehearse`` and the library, with a real server."""
 
 import json
-from datetime import date, timedelta
+from datetime import UTC, date, datetime, timedelta
 
 import pytest
 
@@ -53,6 +53,13 @@ def test_an_import_shows_what_it_closes(shell):
     shown = shell.run("calendars", "set", "new", *options)
     assert ["2098", "2"] in map(str.split, shown.splitlines())
     assert "left out: Valentine" in shown
+
+
+def test_a_dry_run_lists_the_coming_dates_of_an_import(shell):
+    day = datetime.now(UTC).date() + timedelta(30)
+    shell.path.write_text(f"{day} Fair\n")
+    shown = shell.run("calendars", "set", "new", "--import", str(shell.path), "--dry-run")
+    assert shown.endswith(f"{day}  closed   Fair\n")
 
 
 def test_closing_an_open_date_closes_it(shell):

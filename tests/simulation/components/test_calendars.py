@@ -29,6 +29,16 @@ def test_the_end_of_the_dates_is_announced_and_stops_no_job():
     simulate(story)
 
 
+def test_a_winter_break_does_not_hide_the_end_of_the_dates():
+    async def story(site):
+        closed = ["2026-05-01 May Day", "2026-12-24..2027-01-01 Winter break"]
+        await site.api("PUT", "/calendars/office", {"closed": closed})
+        await sleep(2 * MINUTE)
+        assert [problem["kind"] for problem in await site.problems()] == ["calendar_ending"]
+
+    simulate(story)
+
+
 def test_an_apply_that_fails_after_a_new_weekend_reports_the_stopped_job(monkeypatch):
     async def refuse(*_args, **_options):
         raise Conflict("somebody changed it")
