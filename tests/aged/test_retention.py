@@ -187,6 +187,24 @@ async def test_the_success_of_a_backfill_stays_with_the_failure_that_it_repairs(
     assert (await api.ask("POST", f"{EXECUTIONS}:retry", json=everything)).json()["found"] == 0
 
 
+@pytest.mark.parametrize("window", [False, True], ids=["named", "window"])
+async def test_a_success_stays_with_the_failure_of_a_period_that_it_has_done(api, window):
+    target = {"url": "https://app.example.com/pay" + "?since={{ since }}" * window}
+    schedule = {"every": "1h"}
+    await api.create(name="pay", schedule=schedule, success_retention="1d", target=target, **ONCE)
+    (failed,) = await run(api, 1, HOUR, fails=lambda: True)
+    if not window:
+        named = {"fire_time": format_instant(failed.fire_time)}
+        api.clock.now += MINUTE
+        await api.ask("POST", f"{JOBS}/pay/trigger", json=named, status=202)
+        await run(api, 1, 0)
+        api.clock.now -= MINUTE
+    await run(api, NEWEST_KEPT + 5, HOUR)
+    await expire(api)
+    assert len(await executions(api.store)) == NEWEST_KEPT + 2
+    assert (await api.ask("POST", f"{JOBS}/pay/repairs:preview")).json()["total"] == 0
+
+
 async def test_a_backfill_does_not_count_among_the_newest_executions(api):
     await api.create(name="pay", schedule={"every": "1h"}, success_retention="1d", **ONCE)
     ran = await run(api, 3, HOUR)

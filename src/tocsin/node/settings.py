@@ -479,7 +479,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     success_retention: Duration | None = Field(
         None,
         ge=86_400_000,
-        description="A shorter retention for successful executions. Retries, backfills and each "
+        description="A shorter retention for successful executions. Repairs of periods and each "
         "job's 50 newest executions are exempt.",
     )
     finished_job_retention: Duration | None = Field(

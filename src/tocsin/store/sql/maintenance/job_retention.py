@@ -3,7 +3,9 @@
 A job without anything to delete costs a few index lookups, whatever the size of its history.
 """
 
+from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
+from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NamedTuple
 
@@ -11,6 +13,7 @@ from sqlalchemy import Connection, bindparam, func, literal, select, text
 
 from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.executions.retention import NEWEST_KEPT, Retention
+from tocsin.domain.executions.run_context import context_from_text
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
@@ -19,7 +22,7 @@ from tocsin.store.sql.common.columns import Id
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.maintenance.retention import (
     ENDED_BEFORE,
@@ -34,6 +37,7 @@ from tocsin.store.sql.maintenance.retention import (
     own_retention,
 )
 from tocsin.store.sql.maintenance.tables import history_marks
+from tocsin.store.sql.periods.runs import load_skipped_ranges
 
 MAX_JOBS = 500
 """Jobs visited in one transaction at most, since each may need a statement."""
@@ -76,8 +80,20 @@ _range = (
 _EXPIRED = BulkQuery(_range.where(ENDED_BEFORE))
 _FINISHED = BulkQuery(
     _range.where(_row.finished_at.is_not(None)).add_columns(
-        _row.retry_of, _row.trigger, _is_regular_success, ENDED_BEFORE.label("is_old")
+        _row.retry_of,
+        _row.trigger,
+        _row.original_fire_time,
+        _row.fire_time,
+        _row.context,
+        _is_regular_success,
+        ENDED_BEFORE.label("is_old"),
     )
+)
+_UNSUCCESSFUL_TIMES = select(func.coalesce(_row.original_fire_time, _row.fire_time)).where(
+    _row.job_id == bindparam("of"),
+    _row.id >= bindparam("first"),
+    _row.id < bindparam("end"),
+    text(UNSUCCESSFUL),
 )
 _NEXT_SUCCESS = (
     select(_row.id)
@@ -147,7 +163,34 @@ def _examine(conn: Connection, expired: _Range, limit: int) -> tuple[Sequence[An
     regular = [row for row in successes if row.is_regular_success] if may_hold_last else []
     if regular and conn.scalar(_NEXT_SUCCESS, {"of": job.id, "after": regular[-1].id}) is None:
         successes.remove(regular[-1])
-    return rows, successes
+    return rows, _omit_repairs(conn, job.id, successes)
+
+
+def _omit_repairs(conn: Connection, job_id: str, successes: Sequence[Any]) -> Sequence[Any]:
+    """Leave out the successes that did the period of an unsuccessful run, which would reopen."""
+    spans = {row.id: span for row in successes if (span := _find_earlier_periods(row))}
+    if not spans:
+        return successes
+    first, last = min(spans.values())[0], max(end for _, end in spans.values())
+    bounds = {"of": job_id, "first": min_id_at_time(first), "end": successes[-1].id}
+    times = sorted(conn.scalars(_UNSUCCESSFUL_TIMES, bounds))
+    ranges = load_skipped_ranges(conn, job_id, first, last)
+    repairs = {
+        key
+        for key, (start, end) in spans.items()
+        if bisect_left(times, start) < bisect_right(times, end)
+        or any(run.fire_time <= end and start <= (run.skipped_until or 0) for run in ranges)
+    }
+    return [row for row in successes if row.id not in repairs]
+
+
+def _find_earlier_periods(row: Any) -> tuple[Millis, Millis] | None:
+    """Return the first and last time that a run does through a ``since`` window or ``--for``."""
+    time = row.original_fire_time or row.fire_time
+    with suppress(ValueError):
+        if row.context and (since := context_from_text(row.context).since) is not None:
+            return since + 1, time
+    return (time, time) if row.original_fire_time else None
 
 
 def _expires_early(row: Any) -> bool:
