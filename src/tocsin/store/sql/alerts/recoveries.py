@@ -5,7 +5,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from sqlalchemy import Connection, bindparam, func, or_, select, text, union
+from sqlalchemy import Connection, Row, bindparam, func, or_, select, text, union
 
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses, stands_for
@@ -27,9 +27,10 @@ from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
@@ -56,6 +57,13 @@ _LAST_FAILED_PERIOD = select(
     _row.id < bindparam("before"),  # Later ones are from a clock that has been set back.
     _row.id.not_in(_IDS),
 )
+_BY_ID = select(executions).where(_row.id == bindparam("key"))
+_NEWEST_FAILURES = (
+    select(executions)
+    .where(*_IN_RANGE, text(NO_BACKFILL), _row.state == State.FAILED.value)
+    .order_by(_row.id.desc())
+    .limit(RECENT)
+)
 _LOSSES = (
     select(executions)
     .where(*_IN_RANGE, _row.trigger == TriggerKind.SCHEDULE.value)
@@ -69,6 +77,37 @@ _WITH_OTHER_WORK = union(
         or_(timers.c.due_at <= bindparam("now"), timers.c.fire_at <= bindparam("long_ago")),
     ),
 )
+
+
+def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequence[Execution]:
+    """Leave out the custom successes of scheduled jobs whose usual work has gone wrong."""
+    custom = {run.job_id for run in results if run.is_custom and run.state is State.SUCCEEDED}
+    if not custom:
+        return results
+    conn, jobs = tx.conn, load_jobs_by_id(tx.conn, tx.statements, tx.cache, custom)
+    scheduled = {job.id for job in jobs.values() if not job.spec.schedule.is_on_demand}
+    troubled = {run.job_id for run in results if run.state is State.FAILED and not run.is_custom}
+    for part in sorted_chunks(scheduled):
+        for subject in SUBJECT.load_readable(conn.scalars(_DOWN, {"ids": part})):
+            row = (
+                subject.execution_id and conn.execute(_BY_ID, {"key": subject.execution_id}).first()
+            )
+            if not row or _is_usual(row):
+                troubled.add(subject.id)
+        for job_id, since in conn.execute(_FAILING, {"ids": part}).all():
+            parameters = {"of": job_id, "first": FIRST_ID, "since": since}
+            if any(map(_is_usual, conn.execute(_NEWEST_FAILURES, parameters).all())):
+                troubled.add(job_id)
+    troubled &= scheduled
+    return [
+        run
+        for run in results
+        if run.job_id not in troubled or not run.is_custom or run.state is State.FAILED
+    ]
+
+
+def _is_usual(row: Row[Any]) -> bool:
+    return (run := try_decode_execution(row)) is None or not run.is_custom
 
 
 def load_failed_periods(conn: Connection, results: Sequence[Execution]) -> dict[str, Millis]:

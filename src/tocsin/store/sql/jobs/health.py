@@ -20,6 +20,7 @@ from tocsin.store.sql.alerts.recoveries import (
     end_alerts_of_waits,
     find_still_overdue,
     load_failed_periods,
+    omit_custom_successes,
     settle_lost_periods,
 )
 from tocsin.store.sql.alerts.signals import (
@@ -37,8 +38,8 @@ def update_job_health(
     tx: Transaction, ended: Outcomes, trouble: AnyTrouble, limits: RunLimits, now: Millis
 ) -> None:
     """Store the jobs' health and deadlines, and signal failures, misses and recoveries."""
-    if ended.results:
-        add_signals(tx, _record_results(tx, ended.results, trouble, limits, now), now=now)
+    if results := omit_custom_successes(tx, ended.results):
+        add_signals(tx, _record_results(tx, results, trouble, limits, now), now=now)
     if ended.purged:  # This also gives up the fire times that were skipped behind those runs.
         settle_lost_periods(tx.conn, ended.purged, check_again=True)
     if ended.waited:
