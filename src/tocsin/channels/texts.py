@@ -23,6 +23,7 @@ from tocsin.domain.alerts.incident import (
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
+from tocsin.domain.periods.listing import MAX_COUNTED
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 
@@ -280,10 +281,17 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
         if subject.set_aside:
             return f"no longer expected since {format_time(subject.recovered_at, notice)}"
         after = format_elapsed(subject.recovered_at - subject.since)
-        return f"recovered {format_time(subject.recovered_at, notice)}, after {after}"
+        at = format_time(subject.recovered_at, notice)
+        return f"recovered {at}, after {after}{_describe_open_periods(subject.open_periods)}"
     if subject.paused_by_rule:
         return f"{one_line(subject.changed or '')}; it does not run until it is resumed"
     return _describe_failure(subject, notice)
+
+
+def _describe_open_periods(count: int) -> str:
+    if count <= 1:
+        return "; 1 period still needs a repair" * count
+    return f"; {count}{' or more' * (count >= MAX_COUNTED)} periods still need a repair"
 
 
 def _describe_failure(subject: Subject, notice: Notification) -> str:
@@ -385,7 +393,8 @@ def _summarize_incident(notice: Notification) -> str:
     if not incident.open:
         period = incident.opened_at, incident.closed_at or notice.at, incident.relapse_offset
         downtime = measure_downtime(incident.subjects, *period, all_listed=not incident.more)
-        return f"{text}, after {format_elapsed(downtime)}"
+        left = sum(subject.open_periods for subject in incident.subjects)
+        return f"{text}, after {format_elapsed(downtime)}{_describe_open_periods(left)}"
     if is_reminder(notice):
         return f"{text}, since {format_time(incident.opened_at, notice)}"
     if len(down) == 1 and down[0].count > 1 and down[0].trouble in _REPEATED_FAILURE:

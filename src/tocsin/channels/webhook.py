@@ -185,4 +185,5 @@ def _render_subject(subject: Subject, notice: Notification, *, with_output: bool
         "changed": subject.changed,
         "links": [{"title": link.title, "url": link.url} for link in subject.links],
         "recovered_at": format_optional(subject.recovered_at),
+        "open_periods": subject.open_periods,
     }

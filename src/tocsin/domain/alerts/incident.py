@@ -113,6 +113,8 @@ class Subject:
     """The incident's ``joined`` right after this job or monitor joined it."""
     caused_by: tuple[str, ...] = ()
     """The ids of the jobs and monitors that hold up a job's run, or of a monitor's parent."""
+    open_periods: int = 0
+    """In a message about a job's recovery: its periods that remain open or uncertain."""
 
     @property
     def paused_by_rule(self) -> bool:

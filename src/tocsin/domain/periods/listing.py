@@ -21,6 +21,8 @@ MAX_BATCHES = 100
 LISTED_BATCHES = 3
 """A page of a list examines at most this many batches, and may then be short."""
 
+MAX_COUNTED = 100
+
 
 class PeriodPage(NamedTuple):
     """Some periods, newest first."""
@@ -41,8 +43,7 @@ def list_periods(
 ) -> PeriodPage:
     """List the periods from a time on and before a key, in some states or in all."""
     only_unsettled = bool(states) and UNSETTLED.issuperset(states)
-    size = BATCH if states else limit + 1
-    batches = _read_batches(reader, job, first, before, size, unsettled=only_unsettled)
+    batches = _read_batches(reader, job, first, before, limit + 1, unsettled=only_unsettled)
     items: list[Period] = []
     for number, (periods, following) in enumerate(batches, 1):
         # The times that a new schedule would have had in the past are not worth a line each.
@@ -58,12 +59,18 @@ def list_periods(
     return PeriodPage(items, None)
 
 
+def count_open_periods(reader: PeriodReader, job: Job) -> int:
+    """Count a job's open and uncertain periods, up to ``MAX_COUNTED``."""
+    states, end = {PeriodState.OPEN, PeriodState.UNCERTAIN}, PeriodKey(reader.now + 1)
+    return len(list_periods(reader, job, 0, end, limit=MAX_COUNTED, states=states).items)
+
+
 def find_unsettled(
     reader: PeriodReader, job: Job, first: Millis, last: Millis, limit: int
 ) -> tuple[list[Period], bool]:
     """Return the newest unsettled periods in ``[first, last]``, and whether these are all."""
     found: list[Period] = []
-    batches = _read_batches(reader, job, first, PeriodKey(last + 1), BATCH, unsettled=True)
+    batches = _read_batches(reader, job, first, PeriodKey(last + 1), limit + 1, unsettled=True)
     for number, (periods, following) in enumerate(batches, 1):
         found += (period for period in periods if period.state in UNSETTLED and period.runs)
         if len(found) > limit or (number == MAX_BATCHES and following):
@@ -74,7 +81,11 @@ def find_unsettled(
 def _read_batches(
     reader: PeriodReader, job: Job, first: Millis, before: PeriodKey, size: int, *, unsettled: bool
 ) -> Iterator[tuple[list[Period], PeriodKey | None]]:
-    """Yield periods, newest first, and with each batch the key before which the next begins."""
+    """Yield periods, newest first, and with each batch the key before which the next begins.
+
+    The first batch has about ``size`` periods, which is often enough.
+    """
+    size = min(size, BATCH)
     while True:
         last = before.time - before.is_regular
         keys, reached = reader.find_keys(job, first, last, limit=size, unsettled=unsettled)
@@ -88,6 +99,7 @@ def _read_batches(
         yield list(reader.load_periods(job, wanted).values()), before if reached > first else None
         if reached <= first:
             return
+        size = BATCH
 
 
 def list_newest_times(schedule: Schedule, first: Millis, last: Millis, limit: int) -> list[Millis]:

@@ -3,21 +3,24 @@
 import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from functools import partial
 from hashlib import blake2b
+from typing import Protocol
 
 import structlog
 
 from tocsin.domain.alerts.due_notifications import MessagePriority, has_severity_risen, retry_delay
-from tocsin.domain.alerts.incident import Incident
+from tocsin.domain.alerts.incident import Incident, SubjectKind
 from tocsin.domain.alerts.incident_digest import sort_rarest_first, summarize_incidents
 from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.periods.listing import count_open_periods
 from tocsin.domain.ui_links import page_url
 from tocsin.engine.clock import Clock
 from tocsin.engine.notifier_port import NotificationError, Notifier
-from tocsin.store.port import OutboxStore
+from tocsin.store.port import JobStore, OutboxStore, PeriodStore
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.port.outbox import Message, MessagePart, QueuedOutput, QueuedSummary
@@ -40,6 +43,9 @@ _DIGEST_TYPES: dict[MessagePriority | None, NotificationType] = {
 }
 
 
+class _Store(JobStore, OutboxStore, PeriodStore, Protocol): ...
+
+
 @dataclass(slots=True)
 class _LeasedMessage:
     """An alert message that is being sent, with the expiry time of its lease."""
@@ -54,7 +60,7 @@ class Outbox:
     def __init__(
         self,
         *,
-        store: OutboxStore,
+        store: _Store,
         clock: Clock,
         notifier: Notifier,
         new_id: Callable[[], str],
@@ -112,6 +118,9 @@ class Outbox:
             notification = self._build_reliability_digest(message.namespace, message.summary)
         else:
             notification = self._build_incident_digest(message)
+        notification = replace(
+            notification, incident=await self._add_open_periods(notification.incident)
+        )
         started = self._clock.monotonic()
         result = await self._notify_channel(message, notification)
         delivery = Delivery(
@@ -147,6 +156,26 @@ class Outbox:
         except StoreError as error:
             # The lease expires, and the message is sent again with the same key.
             log.warning("alert.not_noted", channel=message.channel, error=str(error))
+
+    async def _add_open_periods(self, incident: Incident) -> Incident:
+        """Count what recovered jobs leave to repair. The message is sent even if that fails."""
+        ids = [
+            subject.id
+            for subject in incident.subjects
+            if subject.kind is SubjectKind.JOB and subject.recovered_at and not subject.set_aside
+        ]
+        counts: dict[str, int] = {}
+        try:
+            for job in (await self._store.get_jobs(ids)).values() if ids else ():
+                count = partial(count_open_periods, job=job)
+                counts[job.id] = await self._store.read_periods(count, now=self._clock.now())
+        except Exception:
+            log.exception("alert.periods_not_counted", incident=incident.number)
+        subjects = (
+            replace(subject, open_periods=counts.get(subject.id, 0))
+            for subject in incident.subjects
+        )
+        return replace(incident, subjects=tuple(subjects))
 
     async def _notify_channel(
         self, message: Message, notification: Notification
