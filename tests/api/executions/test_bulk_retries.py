@@ -45,7 +45,7 @@ async def waiting(api: Api) -> list[str]:
 async def test_failed_executions_are_counted_first_and_retried_once(api: Api) -> None:
     await fail(api, "import", 2)
     await fail(api, "report", delivery="at_most_once")
-    counted = {"found": 3, "more": False, "jobs": 2, "at_most_once": 1}
+    counted = {"found": 3, "more": False, "jobs": 2, "at_most_once": 1, "uncertain": 0}
     assert await retry(api, dry_run=True) == {**counted, "started": 0, "left_out": 0}
     assert await waiting(api) == []
     assert await retry(api) == {**counted, "started": 3, "left_out": 0}

@@ -3294,6 +3294,11 @@ export interface components {
              */
             total: number;
             /**
+             * Uncertain
+             * @description The periods to run, also downstream, that may have succeeded.
+             */
+            uncertain: number;
+            /**
              * Unfinished
              * @description Left out, because they are in progress.
              */
@@ -9179,6 +9184,11 @@ export interface components {
             more: boolean;
             /** Started */
             started: number;
+            /**
+             * Uncertain
+             * @description Those of them that may have succeeded.
+             */
+            uncertain: number;
         };
         /**
          * RetryIn

@@ -1,6 +1,5 @@
 """Routes that list and handle incidents, and that report whether alerts can be delivered."""
 
-from dataclasses import asdict
 from typing import Annotated, TypeAlias
 
 from fastapi import FastAPI, Path, Query, Request, Response
@@ -17,6 +16,7 @@ from tocsin.api.alerts.schemas import (
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
+from tocsin.api.executions.routes import retries_response
 from tocsin.api.executions.schemas import RetriesOut
 from tocsin.api.http.body import read_optional_json
 from tocsin.api.http.notes import note_docs, read_note
@@ -171,4 +171,4 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def retry_incident(ref: IncidentRef, request: Request) -> Response:
         data = await read_optional_json(request, context.body_limits.body)
         retries = context.services.incident_retries.with_scope(get_caller_scope(request))
-        return json_response(asdict(await retries.retry(ref, data)))
+        return retries_response(request, await retries.retry(ref, data))

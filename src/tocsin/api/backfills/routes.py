@@ -19,8 +19,10 @@ from tocsin.api.http.notes import note_docs, read_note
 from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, response_docs
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
+from tocsin.api.http.warnings import warn
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.model import MAX_PERIODS
+from tocsin.domain.periods.warnings import warn_of_uncertain
 from tocsin.services.backfills.schemas import BackfillIn, RepairIn
 
 _PATH = "/api/v1/jobs/{ref}/backfills"
@@ -45,6 +47,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def start_backfill(ref: JobRef, request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
         started = await scoped(request).start(ref, data, key=request.headers.get("idempotency-key"))
+        warn(request, *warn_of_uncertain(started.uncertain))
         return json_response(backfill_json(started.view), 202, replay_headers(started.replayed))
 
     @app.post(

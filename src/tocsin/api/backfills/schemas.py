@@ -25,6 +25,9 @@ class BackfillPreviewOut(TypedDict):
     total: Annotated[int, Field(description="Of these, the periods that would run.")]
     succeeded: Annotated[int, Field(description="Left out, because they are done or waived.")]
     unfinished: Annotated[int, Field(description="Left out, because they are in progress.")]
+    uncertain: Annotated[
+        int, Field(description="The periods to run, also downstream, that may have succeeded.")
+    ]
     timezone: str
     periods: Annotated[
         list[str],
@@ -140,6 +143,7 @@ def preview_json(own: Selection, *downstream: Selection) -> BackfillPreviewOut:
         "total": total,
         "succeeded": scheduled - total - own.unfinished,
         "unfinished": own.unfinished,
+        "uncertain": sum(selection.uncertain for selection in (own, *downstream)),
         "timezone": timezone,
         "periods": [
             format_local_time(period.key.time, timezone) for period in own.wanted[:MAX_PREVIEWED]

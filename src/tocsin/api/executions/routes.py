@@ -26,6 +26,7 @@ from tocsin.api.http.parameters import (
     read_window,
 )
 from tocsin.api.http.responses import items_json, json_response, replay_headers
+from tocsin.api.http.warnings import warn
 from tocsin.api.jobs.examples import TRIGGER
 from tocsin.api.jobs.render import job_status_json
 from tocsin.api.jobs.schemas import JobStatusOut
@@ -34,6 +35,7 @@ from tocsin.api.system.render import job_stats_json
 from tocsin.api.system.schemas import JobStatsOut
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
+from tocsin.domain.periods.warnings import warn_of_uncertain
 from tocsin.services.executions.manual_retries import RetriesIn
 from tocsin.services.executions.retry_scheduler import BulkRetryResult
 from tocsin.services.executions.service import RequestedExecution
@@ -95,7 +97,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def trigger_job(ref: JobRef, request: Request) -> Response:
         data = await read_optional_json(request, limits.body)
         key = request.headers.get("idempotency-key")
-        return _accepted_response(await scoped(request).trigger(ref, data, key=key))
+        requested = await scoped(request).trigger(ref, data, key=key)
+        warn(request, *requested.warnings)
+        return _accepted_response(requested)
 
     @app.get(
         f"{_JOB}/status",
@@ -162,7 +166,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def retry_executions(request: Request) -> Response:
         data = await read_json(request, limits.body)
         found = await context.services.retries.with_scope(get_caller_scope(request)).retry(data)
-        return json_response(asdict(found))
+        return retries_response(request, found)
 
     @app.get(
         f"{PREFIX}/{{ref}}",
@@ -235,6 +239,13 @@ def _read_states(names: Sequence[str]) -> tuple[tuple[State, ...], bool | None]:
     states = tuple(state for name in names for state in aliases.get(name) or [State(name)])
     waiting, running = "waiting" in names, "running" in names
     return states, None if waiting is running or State.CLAIMED in names else waiting
+
+
+def retries_response(request: Request, result: BulkRetryResult) -> Response:
+    """Build the response to a bulk or incident retry."""
+    if result.started:
+        warn(request, *warn_of_uncertain(result.uncertain))
+    return json_response(asdict(result))
 
 
 def _accepted_response(

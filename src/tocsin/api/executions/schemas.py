@@ -174,6 +174,7 @@ class RetriesOut(TypedDict):
     at_most_once: Annotated[
         int, Field(description="Executions of at-most-once jobs, which may be unsafe to repeat.")
     ]
+    uncertain: Annotated[int, Field(description="Those of them that may have succeeded.")]
     started: int
     left_out: Annotated[
         int,

@@ -1,4 +1,4 @@
-"""The ``Tocsin-Warning`` response header, which names the input of a request that had no effect.
+"""The ``Tocsin-Warning`` response header, for effects of a request that its sender may not expect.
 
 Routes reject unknown input, unless released clients rely on it being accepted. Those warn instead.
 """
@@ -17,9 +17,9 @@ _FIELDS = "tocsin.ignored_fields"
 _WARNINGS = "tocsin.warnings"
 
 
-def warn(request: Request, text: str) -> None:
-    """Add a warning to the response. ``text`` must not contain client input."""
-    request.scope.setdefault(_WARNINGS, []).append(text)
+def warn(request: Request, *texts: str) -> None:
+    """Add warnings to the response. They must not contain client input."""
+    request.scope.setdefault(_WARNINGS, []).extend(texts)
 
 
 def ignore_fields(request: Request, names: Iterable[str]) -> set[str]:

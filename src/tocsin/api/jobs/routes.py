@@ -62,6 +62,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def checked_response(
         request: Request, view: JobView, status: int = 200, headers: dict[str, str] | None = None
     ) -> Response:
+        warn(request, *view.warnings)
         warnings = await scoped(request).find_warnings([view.job])
         return job_response(view, status, headers, warning=warnings.get(view.job.id))
 
@@ -236,7 +237,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         fields = await read_lenient(request, JobPauseIn)
         until = _read_pause_end(request, fields.get("until"), context.now())
         jobs = scoped(request).with_note(select_note(request, fields))
-        return job_response(await jobs.pause(ref, until=until, match=parse_if_match(request)))
+        view = await jobs.pause(ref, until=until, match=parse_if_match(request))
+        warn(request, *view.warnings)
+        return job_response(view)
 
     @app.post(
         f"{PREFIX}/{{ref}}/resume",
@@ -259,7 +262,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.PAUSE)
     async def skip_job_run(ref: JobRef, request: Request) -> Response:
         jobs = scoped(request).with_note(await read_note(request))
-        return job_response(await jobs.skip(ref, match=parse_if_match(request)))
+        view = await jobs.skip(ref, match=parse_if_match(request))
+        warn(request, *view.warnings)
+        return job_response(view)
 
     @app.post(
         f"{PREFIX}/{{ref}}/unskip",

@@ -129,6 +129,8 @@ def retry(
     result = _post_action(server, ref, "retry", body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
+        if uncertain := result.get("uncertain"):
+            print_line(f"may have succeeded already: {uncertain:,}")
     else:
         print_line(f"retries scheduled: {result['started']:,}, one every {interval}")
     if result["left_out"]:

@@ -42,19 +42,19 @@ def take_turn(
     assert key is not None  # noqa: S101  # it is running
     period = reader.load_periods(job, [key])[key]
     checked = check_period(reader, job, period) if backfill.awaits_parents else []
-    if _is_ahead(key.time, checked, parents):  # A stall of that backfill has its own alert.
-        return Turn(replace(backfill, progress_at=now), wait=Wait.PARENT)
+    if _is_ahead(key.time, checked, parents):
+        return _wait(backfill, Wait.PARENT, now)
     unmet = [check for check in checked if check.standing is not Standing.MET]
     is_unneeded = any(check.standing is Standing.NOT_NEEDED for check in unmet)
     stuck = [] if is_unneeded else [check for check in unmet if is_stuck(reader, check)]
     if period.state is PeriodState.IN_PROGRESS:
         if stuck and period.awaits_parents:  # Its own run goes on waiting, and alerts.
             return Turn(block_next(backfill, now))
-        return Turn(backfill, wait=Wait.OTHER_RUN)
+        return _wait(backfill, Wait.OTHER_RUN, now)
     if _needs_no_run(backfill, period, checked):
         return Turn(leave_out_next(backfill, now))
     if unmet and not (stuck or is_unneeded):
-        return Turn(backfill, wait=Wait.PARENT)
+        return _wait(backfill, Wait.PARENT, now)
     if period.reason is Cause.NOT_STARTED or (not period.runs and key in backfill.others[:1]):
         return Turn((block_next if stuck else leave_out_next)(backfill, now))  # Nothing to repeat.
     run = _build_run(reader, backfill, job, period, checked)
@@ -62,6 +62,11 @@ def take_turn(
         record = close_execution(run, State.SKIPPED, Reason.NOT_NEEDED, now)
         return Turn(leave_out_next(backfill, now), record)
     return _give_up(backfill, run, stuck, parents, now) if stuck else Turn(backfill, run)
+
+
+def _wait(backfill: Backfill, wait: Wait, now: Millis) -> Turn:
+    """Wait for other work. That is no stall, because such work alerts if it is overdue."""
+    return Turn(replace(backfill, progress_at=now), wait=wait)
 
 
 def _is_ahead(time: Millis, checked: Sequence[CheckedNeed], parents: Sequence[Backfill]) -> bool:
@@ -75,8 +80,10 @@ def _is_ahead(time: Millis, checked: Sequence[CheckedNeed], parents: Sequence[Ba
 
 
 def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedNeed]) -> bool:
-    if period.state is PeriodState.UNCERTAIN:
-        return backfill.repair
+    if period.state is PeriodState.UNCERTAIN and (call := period.decided_by) is not None:
+        # Its user was warned only of the calls that were uncertain before the request.
+        is_new = (call.finished_at or 0) > backfill.created_at
+        return backfill.repair or (is_new and not backfill.all)
     if period.state is PeriodState.WAIVED:
         return not backfill.all
     if period.state is not PeriodState.DONE or (success := period.decided_by) is None:

@@ -147,7 +147,8 @@ class _Planner:
     def _visit(self, node: _Node) -> None:
         job, period = node.job, node.period
         if period.state is PeriodState.IN_PROGRESS and not period.awaits_parents:
-            node.waits = job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}
+            is_future = period.reason is Cause.EXPECTED and period.key.time > self._reader.now
+            node.waits = is_future or job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}
         else:
             node.advice = self._find_obstacle(job, period)
             if node.advice is None and needs_parents(job, period):
@@ -190,11 +191,11 @@ class _Planner:
                 continue
             found = [self.add(*needed, node.origin) for needed in self._find_needed(check)]
             node.parents += [(check.need, node_id) for node_id in found]
-            if found or check.standing is Standing.PENDING:
+            if found:
                 continue
-            if check.standing is Standing.AWAITED and period.state is not PeriodState.OPEN:
-                node.waits = True
-            else:
+            if check.standing is not Standing.BLOCKED and period.state is not PeriodState.OPEN:
+                node.waits = True  # A repair that awaited it would keep others from starting.
+            elif check.standing is not Standing.PENDING:
                 node.advice = _describe_block(node, check.need)
 
     def _find_needed(self, check: CheckedNeed) -> Iterator[tuple[Job, Period]]:

@@ -11,6 +11,7 @@ from tocsin.domain.periods.chains import Span, find_descendants, is_within, list
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.warnings import count_uncertain
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
 
@@ -32,6 +33,11 @@ class Selection:
     """How many are left out because they are in progress. The others are done or waived."""
     parent_ids: tuple[str, ...] = ()
     """The jobs whose backfills it would follow."""
+
+    @property
+    def uncertain(self) -> int:
+        """How many of the periods to run may have been done."""
+        return count_uncertain(self.wanted)
 
 
 def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Sequence[Millis]:
@@ -145,6 +151,6 @@ def _unknown_history_error(newest: Period, timezone: str) -> InvalidInput:
         cause = f"around {time} the job ran under another schedule"
     message = (
         f"{cause}, so Tocsin cannot tell which periods have succeeded; begin after that time, "
-        "or run all periods"
+        "repair the job, or run all periods"
     )
     return InvalidInput.of("from", message, newest.reason.value)

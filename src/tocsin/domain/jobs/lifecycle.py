@@ -68,6 +68,8 @@ class JobView(Value, frozen=True, kw_only=True):
     """The number of consecutive failures, up to the latest execution that ran."""
     unfinished: frozenset[TriggerKind] = frozenset()
     """For a completed or paused job: the origins of its unfinished executions."""
+    warnings: Sequence[str] = ()
+    """About the periods that the change which led to this view has affected."""
 
     @property
     def status(self) -> JobStatus:

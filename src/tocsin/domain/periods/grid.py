@@ -67,6 +67,7 @@ def build_grid(
     """Build the grid of the visible jobs and monitors that are linked to a job, nearest first."""
     page = list_periods(reader, job, 0, before, limit=limit)
     own = [Cell(period) for period in reversed(page.items)]
+    columns = [cell.period.key for cell in own]
     subjects: dict[str, Job | Monitor] = {job.id: job}
     cells: dict[str, _Cells] = {job.id: own}
     unvisited, more = deque[Job | Monitor]([job]), False
@@ -82,7 +83,12 @@ def build_grid(
             if link is not None and isinstance(known, Job):
                 cells[subject.id] = _pair_parent(reader, known, cells[known.id], link)
             elif isinstance(subject, Job):
-                cells[subject.id] = _pair_child(reader, known, cells[known.id], subject)
+                # A branch that has not started yet still has the column's trigger.
+                keys = [
+                    cell.period.key if cell else column if column.trigger_id else None
+                    for cell, column in zip(cells[known.id], columns, strict=True)
+                ]
+                cells[subject.id] = _pair_child(reader, known, keys, subject)
     parents = {
         subject.id: [link.id for link in reader.list_parents(subject) if link.id in subjects]
         if isinstance(subject, Job)
@@ -93,7 +99,6 @@ def build_grid(
         Row(subject=subjects[key], parent_ids=parents[key], cells=cells[key])
         for key in TopologicalSorter(parents).static_order()
     ]
-    columns = [cell.period.key for cell in own]
     return Grid(job=job, columns=columns, rows=rows, more_rows=more, next=page.next)
 
 
@@ -130,9 +135,11 @@ def _pair_parent(reader: PeriodReader, child: Job, cells: _Cells, parent: Linked
     return _fill(keys, {period.key: period for period in found.values()})
 
 
-def _pair_child(reader: PeriodReader, parent: Job | Monitor, cells: _Cells, child: Job) -> _Cells:
-    """Return a child's periods that need its parent's cells."""
-    keys = [cell and cell.period.key._replace(variant="") for cell in cells]
+def _pair_child(
+    reader: PeriodReader, parent: Job | Monitor, keys: Sequence[PeriodKey | None], child: Job
+) -> _Cells:
+    """Return a child's periods that need some of its parent's."""
+    keys = [key and key._replace(variant="") for key in keys]
     own, schedule = child.spec.schedule, period_schedule(parent)
     if schedule is not None:
         keys = [key if key and key.is_regular else None for key in keys]

@@ -142,7 +142,7 @@ def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: b
     period = None if need.period is None else _load_period(reader, parent, need)
     if period is not None and period.state is PeriodState.DONE:
         return CheckedNeed(need, parent, Standing.MET, period)
-    if period is None or need.since is not None:
+    if period is None or (need.since is not None and not _is_real(parent, period)):
         is_met = was_met or reader.has_result(parent, need) or _has_stood_in(reader, parent, need)
         return CheckedNeed(need, parent, Standing.MET if is_met else Standing.AWAITED)
     if period.state is PeriodState.UNKNOWN and (was_met or reader.has_result(parent, need)):
@@ -152,6 +152,12 @@ def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: b
     if period.state is PeriodState.IN_PROGRESS or _will_start(reader, parent, period):
         return CheckedNeed(need, parent, Standing.PENDING, period, period.check_at)
     return CheckedNeed(need, parent, Standing.BLOCKED, period)
+
+
+def _is_real(parent: LinkedParent, period: Period) -> bool:
+    """Whether a job has a period from before its last edit, which can move a run into the past."""
+    is_expected = period.state is PeriodState.IN_PROGRESS
+    return isinstance(parent.subject, Job) and (is_expected or bool(period.runs))
 
 
 def _load_period(reader: PeriodReader, parent: LinkedParent, need: Need) -> Period | None:

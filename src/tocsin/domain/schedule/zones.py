@@ -1,7 +1,7 @@
 """Time zone lookup and UTC offsets."""
 
 from bisect import bisect_left
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from functools import lru_cache
 from typing import NamedTuple
 from zoneinfo import ZoneInfo
@@ -132,6 +132,15 @@ def format_local_time(instant: Millis, zone_name: str) -> str:
     if ms:
         return local.replace(microsecond=ms * 1_000).isoformat(timespec="milliseconds")
     return local.isoformat()
+
+
+def local_day(instant: Millis, zone_name: str) -> tuple[Millis, Millis]:
+    """Return the first and the last instant of the local day that includes an instant."""
+    start = to_local_datetime(instant, zone_name).replace(
+        hour=0, minute=0, second=0, microsecond=0, fold=0
+    )
+    first, end = (round(day.timestamp() * 1_000) for day in (start, start + timedelta(days=1)))
+    return max(first, 0), end - 1
 
 
 def to_local_datetime(instant: Millis, zone_name: str) -> datetime:

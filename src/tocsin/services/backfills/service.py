@@ -57,6 +57,8 @@ class RequestedBackfill:
     view: BackfillView
     replayed: bool
     """Whether an earlier request with the same idempotency key created it."""
+    uncertain: int = 0
+    """How many of its periods, and of those downstream, may have been done."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -128,7 +130,9 @@ class BackfillService(AuditedService[_Store]):
         entry = self._new_audit_entry("job.backfill", _audit_subject(job), after=details)
         stored = await self._add([backfill, *downstream], selections, keyed, [entry])
         return RequestedBackfill(
-            view=await self._add_children(stored[0]), replayed=stored[0].id != backfill.id
+            view=await self._add_children(stored[0]),
+            replayed=stored[0].id != backfill.id,
+            uncertain=sum(selection.uncertain for selection in selections),
         )
 
     async def preview_repair(self, ref: str, data: object) -> RequestedRepair:

@@ -11,6 +11,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
+from tocsin.domain.periods.warnings import count_uncertain
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming
@@ -40,6 +41,8 @@ class BulkRetryResult:
     jobs: int
     at_most_once: int
     """Periods of at-most-once jobs."""
+    uncertain: int
+    """Those of them whose call has an unknown outcome."""
     started: int = 0
     left_out: int = 0
     """Periods that cannot be retried now, usually because their job's queue is full."""
@@ -113,6 +116,7 @@ class RetryScheduler(ScopedService):
             at_most_once=sum(
                 jobs[one].spec.delivery is DeliveryMode.AT_MOST_ONCE for one in job_ids
             ),
+            uncertain=count_uncertain(repeat.period for repeat in selection.periods),
         )
         if dry_run:
             return result, ()

@@ -36,6 +36,7 @@ from tocsin.domain.periods.repeats import (
     find_duplicate_run,
     find_repeats,
 )
+from tocsin.domain.periods.warnings import warn_of_trigger
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey
@@ -91,6 +92,7 @@ class RequestedExecution:
     execution: Execution
     replayed: bool = False
     """Whether an earlier request created the execution."""
+    warnings: Sequence[str] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -240,7 +242,9 @@ class ExecutionService(AuditedService[_Store]):
         execution = manual_execution(job, TriggerKind.MANUAL, salt, now, body, params=params)
         named = None
         if (text := request.get("fire_time")) is not None:
-            past = read_past_time(text, job.spec.schedule, now)
+            past = await self._store.read_periods(
+                lambda reader: read_past_time(reader, job, text), now=now
+            )
             guard = await UpgradeGuard.load(self._store, now)
             guard.require([PAST_TRIGGER])
             context = with_nominal_time(execution.context, job.spec.schedule, past)
@@ -249,7 +253,13 @@ class ExecutionService(AuditedService[_Store]):
                 named = NamedPeriod(key=PeriodKey(past), supersede_as=_superseded(guard))
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
-        return await self._store_execution(execution, keyed, now, entry, named)
+        warnings: Sequence[str] = ()
+        if named or not job.spec.schedule.is_on_demand:
+            warnings = await self._store.read_periods(
+                lambda reader: warn_of_trigger(reader, job, execution), now=now
+            )
+        stored = await self._store_execution(execution, keyed, now, entry, named)
+        return stored if stored.replayed else replace(stored, warnings=warnings)
 
     async def find_repeats(
         self, finished: Sequence[Execution], jobs: Mapping[str, Job]

@@ -1,29 +1,51 @@
 """The time that a trigger runs a job for (``--for``)."""
 
 from tocsin.domain.errors import InvalidInput
+from tocsin.domain.executions.model import Reason, TriggerKind
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.nominal_times import moved_time, nominal_schedule
-from tocsin.domain.schedule.zones import format_local_time
+from tocsin.domain.schedule.zones import format_local_time, local_day
 from tocsin.services.common.local_times import read_local_time
 
 _FIELD = "fire_time"
+_RUNS_READ = 100
 
 
-def read_past_time(text: str, schedule: Schedule, now: Millis) -> Millis:
+def read_past_time(reader: PeriodReader, job: Job, text: str) -> Millis:
     """Return the instant that a text names; raises ``InvalidInput`` unless it has passed.
 
     A date stands for the job's scheduled time on that day, or else for the one that was moved from
-    it, or else for the day's start.
+    it, or else for the day's start. If the job had another time on that day, that one counts.
     """
+    schedule = job.spec.schedule
     first, last, is_day = read_local_time(text, _FIELD, schedule.timezone)
-    instant = _only_time(schedule, first, last + 1) if is_day else first
-    if instant > now:
+    instant = first
+    if is_day:
+        instant = _prefer_recorded(reader, job, _only_time(schedule, first, last + 1))
+    if instant > reader.now:
         when = format_local_time(instant, schedule.timezone)
         if instant > last:
             when = f"the run of {text.strip()} was moved to {when}, which"
         raise InvalidInput.of(_FIELD, f"{when} is in the future; give a time that has passed")
     return instant
+
+
+def _prefer_recorded(reader: PeriodReader, job: Job, time: Millis) -> Millis:
+    """Return the only time that the job had on the day of a time, or else that time."""
+    if job.spec.schedule.is_on_demand:
+        return time
+    keys, _ = reader.find_keys(job, *local_day(time, job.spec.schedule.timezone), limit=_RUNS_READ)
+    periods = reader.load_periods(job, [key for key in keys if key.is_regular]).values()
+    times = [
+        period.key.time
+        for period in periods
+        if any(run.trigger is TriggerKind.SCHEDULE for run in period.runs)
+        and period.reason is not Reason.CHANGED
+    ]
+    return times[0] if len(times) == 1 else time
 
 
 def _first_times(schedule: Schedule, start: Millis, end: Millis) -> list[Millis]:

@@ -17,6 +17,7 @@ from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json, same_spec
+from tocsin.domain.periods.warnings import warn_of_change
 from tocsin.domain.runners import managed_jobs
 from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
 from tocsin.domain.schedule import Schedule
@@ -486,7 +487,8 @@ class JobService(AuditedService[_Store]):
         if ended is None or stored is None:
             return None
         self._publish_change(stored, ended)
-        return lifecycle.view_after_change(view, stored, ended)
+        after = lifecycle.view_after_change(view, stored, ended)
+        return structs.replace(after, warnings=warn_of_change(view, after, ended, now))
 
     def _audit_entry(self, old: Job, new: Job, action: str) -> AuditEntry:
         before: Json

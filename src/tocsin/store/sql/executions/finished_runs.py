@@ -60,7 +60,7 @@ def record_outcomes(
     append_results(conn, tx.statements, runs, cached)
     trouble = find_any_trouble(conn) if ended.results else AnyTrouble()
     if trouble.parents or len(ended.results) < len(runs):
-        note_changed_runs(tx, runs, now)
+        note_changed_runs(tx, [run for run in runs if run.finished_at is not None], now)
     update_job_health(tx, ended, trouble, limits, now)
     tx.alerts.ended += runs
 

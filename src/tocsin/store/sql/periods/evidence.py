@@ -8,7 +8,7 @@ from contextlib import suppress
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
-from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.since_windows import window_includes
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job
@@ -121,7 +121,7 @@ def _add_surroundings(
             unplanned = {at for at in times if at >= first and schedule.next_after(at - 1) == at}
             if planned := [at for at in times if at < first]:
                 ranges = load_skipped_ranges(conn, job.id, planned[0], planned[-1])
-                rescheduled = _find_rescheduled(conn, job, planned, now)
+                rescheduled = _find_rescheduled(conn, job, planned)
     starts = [run.fire_time for run in ranges]
     for key in keys:
         runs = evidence[key].runs
@@ -137,22 +137,12 @@ def _add_surroundings(
         )
 
 
-def _find_rescheduled(
-    conn: Connection, job: Job, times: Sequence[Millis], now: Millis
-) -> set[Millis]:
-    """Return the times next to which the job has done a period that its schedule no longer has."""
+def _find_rescheduled(conn: Connection, job: Job, times: Sequence[Millis]) -> set[Millis]:
+    """Return the times that the schedule no longer has, and those next to a run for such a time."""
     schedule = job.spec.schedule
-    runs = [
-        run
-        for run in _load_neighbours(conn, job, times)
-        if schedule.next_after(run.fire_time - 1) != run.fire_time
-    ]
-    others = [PeriodKey(run.fire_time) for run in runs if run.state is not State.SUCCEEDED]
-    periods = load_periods(conn, job, others, for_children=False, now=now) if others else {}
-    found = set()
-    for run in runs:
-        period = periods.get(PeriodKey(run.fire_time))
-        if period is None or period.state in _DECIDED:
+    found = {time for time in times if not schedule.fires_at(time)}
+    for run in _load_neighbours(conn, job, times):
+        if not schedule.fires_at(run.fire_time):
             found.add(schedule.next_after(run.fire_time) or 0)
             earlier = times[max(0, bisect_left(times, run.fire_time) - 1)]
             if earlier < run.fire_time < (schedule.next_after(earlier) or MAX_INSTANT):

@@ -68,8 +68,11 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:
-        retried = {period_key(job.spec, run) for run in runs if run.retry_of is not None}
-        groups = group_by_period(job.spec, [*runs, *load_runs(self._conn, job.id, retried)])
+        # A rerun's period depends on what it repeats, and on a body that callers may have omitted.
+        reruns = {
+            period_key(job.spec, run) for run in runs if run.retry_of or run.original_fire_time
+        }
+        groups = group_by_period(job.spec, [*runs, *load_runs(self._conn, job.id, reruns)])
         return {run.id: key for key, own in groups.items() for run in own}
 
     @override

@@ -1,0 +1,104 @@
+"""Warnings about the periods that a user's action repeats, cancels or leaves undone."""
+
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.lifecycle import JobView
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import UNSETTLED
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.schedule.zones import format_local_time, local_day
+
+_RUNS_READ = 20
+"""A trigger examines only this many of the job's newest unsuccessful runs."""
+
+
+def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
+    """Warn about a triggered run that is not stored yet."""
+    if run.is_custom:
+        return []
+    if run.original_fire_time is not None:
+        (period,) = reader.load_periods(job, [PeriodKey(run.logical_time)]).values()
+        if period.state is PeriodState.DONE:
+            problem = "is done"
+        elif period.state is PeriodState.UNCERTAIN:
+            problem = "may be done"
+        elif period.reason is Cause.RUNNING:
+            problem = "has an unfinished run"
+        else:
+            return []
+        return [f"this run repeats {_name(job, [period.key.time])}, which {problem}"]
+    if job.spec.schedule.is_on_demand or job.spec.target.uses_since:
+        return []
+    keys, _ = reader.find_keys(job, 0, reader.now, limit=_RUNS_READ, unsettled=True)
+    undone = [
+        period.key.time
+        for period in reader.load_periods(job, [key for key in keys if key.is_regular]).values()
+        if period.state in UNSETTLED and period.reason is not Cause.RUNNING
+    ]
+    if not undone:
+        return []
+    return [f"this run does not do {_name(job, undone)}, which needs a repair"]
+
+
+def warn_of_change(
+    before: JobView, after: JobView, ended: Sequence[Execution], now: Millis
+) -> list[str]:
+    """Warn about a pause, skip or edit. ``ended`` are the runs that it has cancelled."""
+    job, found = after.job, []
+    if job.status not in {JobStatus.ACTIVE, JobStatus.PAUSED, JobStatus.COMPLETED}:
+        return []
+    with suppress(ValueError):  # An unknown time zone must not fail a stored change.
+        if due := [run.logical_time for run in ended if run.fire_time <= now]:
+            found.append(f"this drops {_name(job, due)}, which had not run yet")
+        skipped, last = job.skipped_fire_at, after.last_execution
+        if skipped and skipped != before.job.skipped_fire_at and last is not None and last.live:
+            found.append(
+                f"this skips {_name(job, [skipped])}, but not the unfinished run for "
+                f"{_format(job, last.logical_time)}, which you can cancel"
+            )
+        if job.spec.schedule != before.job.spec.schedule:
+            found += _warn_of_new_time(before.job, after, now)
+    return found
+
+
+def count_uncertain(periods: Iterable[Period]) -> int:
+    """Count the periods whose work may have been done."""
+    return sum(period.state is PeriodState.UNCERTAIN for period in periods)
+
+
+def warn_of_uncertain(count: int) -> list[str]:
+    """Warn that a retry or a backfill takes uncertain periods."""
+    calls = "1 call" if count == 1 else f"{count:,} calls"
+    return [f"this repeats {calls} of at_most_once jobs that may have succeeded"] if count else []
+
+
+def _warn_of_new_time(old: Job, after: JobView, now: Millis) -> list[str]:
+    """Warn if today's only run has moved from the past to the future, or the other way."""
+    job, upcoming = after.job, after.next_fire_at
+    first, last = local_day(now, job.spec.schedule.timezone)
+    was, becomes = (
+        [time for time in schedule.preview(first - 1, 2) if time <= last]
+        for schedule in (old.spec.schedule, job.spec.schedule)
+    )
+    if old.status is not JobStatus.ACTIVE or not upcoming or not len(was) == len(becomes) == 1:
+        return []
+    if old.created_at <= was[0] <= now < upcoming <= last:
+        again = _format(job, upcoming)
+        return [f"the job was due today at {_format(job, was[0])}, and runs again at {again}"]
+    if becomes[0] <= now < was[0] and upcoming > last:
+        return [f"the job does not run today, because {_format(job, becomes[0])} has passed"]
+    return []
+
+
+def _name(job: Job, times: Sequence[Millis]) -> str:
+    earlier = len(set(times)) - 1
+    return f"the period {_format(job, max(times))}" + (f" and {earlier:,} more" if earlier else "")
+
+
+def _format(job: Job, time: Millis) -> str:
+    return format_local_time(time, job.spec.schedule.timezone)
