@@ -59,9 +59,11 @@ def _settings(name, **polling):
 class _Clock:
     ready = True
     monotonic = staticmethod(now)
+    skipped = 0
+    """Milliseconds by which the clock has been set forward."""
 
     def now(self):
-        return EPOCH * 1_000 + int(now() * 1_000 + 1e-4)
+        return EPOCH * 1_000 + int(now() * 1_000 + 1e-4) + self.skipped
 
 
 class _HttpClient:
@@ -229,6 +231,9 @@ class Deployment:
         self.replaced_targets = ()
         """The kinds of target, besides URLs, whose calls go to ``respond``."""
         self.disk = _Disk()
+        self.clock = _Clock()
+        self.warning = ""
+        """The latest response's ``Tocsin-Warning`` header."""
         self._kind = store
         self._rng = rng
         self._respond = respond
@@ -299,7 +304,7 @@ class Deployment:
             settings = _settings(name, **self.polling)
             others = [_Executor(kind, self._respond) for kind in self.replaced_targets]
             process.node = Node(
-                settings, store, url, _Clock(), None, cluster=None, executors=lambda _: others
+                settings, store, url, self.clock, None, cluster=None, executors=lambda _: others
             )
             process.main = asyncio.create_task(process.node.run(None))
             await process.node.started.wait()
@@ -314,13 +319,19 @@ class Deployment:
             await process.main
         process.kill()
 
+    async def skip(self, seconds):
+        """Set the clock forward without idle polls. Running nodes do not count it as an outage."""
+        self.clock.skipped += round(seconds * 1_000)
+        if self.running:
+            await self._stores[-1].record_availability(self.clock.now(), gap=2**62)
+
     async def close(self):
         for process in self.processes:
             process.kill()
         for store in self._stores:
             await store.close()
 
-    async def request(self, method, url, body=None, namespace="default", key=None):
+    async def request(self, method, url, body=None, namespace="default", key=None, headers=None):
         """Return status and body from any node; raises ``ConnectionError``."""
         if not self.running:
             raise ConnectionRefusedError
@@ -332,6 +343,7 @@ class Deployment:
             "content-length": str(len(content)),
             "tocsin-namespace": namespace,
             **({"authorization": f"Bearer {key}"} if key else {}),
+            **(headers or {}),
         }
         scope = {
             "type": "http",
@@ -353,5 +365,6 @@ class Deployment:
             sent.append(message)
 
         await self._rng.choice(self.running).ask(lambda: _apps[0](scope, receive, send))
+        self.warning = dict(sent[0]["headers"]).get(b"tocsin-warning", b"").decode()
         text = b"".join(message.get("body", b"") for message in sent).decode()
         return sent[0]["status"], json.loads(text) if text.startswith("{") else text

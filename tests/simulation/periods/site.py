@@ -1,0 +1,97 @@
+"""One namespace for a scripted story, which begins on 2027-01-12 at 00:00 UTC."""
+
+import asyncio
+import functools
+import inspect
+
+from tests.simulation.alerts.clock import DAY, from_rfc3339
+from tests.simulation.periods.world import STEP, Namespace, World, at, rfc3339, short
+
+ALERT = 35
+"""Seconds until a blocked child is in an incident."""
+
+
+class Site(Namespace):
+    """Times are text, as `at` reads it. Each request is followed by time for its consequences."""
+
+    async def go(self, time):
+        await self.world.go(at(time))
+
+    async def visit(self, *times):
+        await self.world.visit(*map(at, times))
+
+    async def act(self, path, body=None, method="POST"):
+        response = await self.require(method, path, body)
+        await asyncio.sleep(STEP)
+        return response
+
+    async def trigger(self, job, named=None, **body):
+        return await self.act(
+            f"/jobs/{job}/trigger", body | ({"fire_time": named} if named else {})
+        )
+
+    async def edit(self, job, **fields):
+        return await self.act(f"/jobs/{job}", fields, "PATCH")
+
+    async def backfill(self, job, first, last, **options):
+        body = {"from": rfc3339(at(first)), "to": rfc3339(at(last)), **options}
+        return await self.act(f"/jobs/{job}/backfills", body)
+
+    async def repair(self, job):
+        return await self.act(f"/jobs/{job}/repairs")
+
+    async def retry_all(self):
+        everything = {"since": rfc3339(-10 * DAY), "until": rfc3339(self.world.now)}
+        return await self.act("/executions:retry", everything)
+
+    async def retry_incident(self):
+        (incident,) = [found for found in await self.incidents() if not found["closed_at"]]
+        return await self.act(f"/incidents/{incident['id']}/retry", {})
+
+    async def add_calendar(self, name, *closed):
+        await self.require("PUT", f"/calendars/{name}", {"closed": closed, "until": "2029-12-31"})
+
+    async def add_hook(self, job):
+        url = (await self.post(f"/jobs/{job}/hook"))["url"]
+        return url[url.index("/hooks/") :]
+
+    async def deliver(self, hook, number):
+        return await self.send("POST", hook, {}, {"x-github-delivery": f"delivery-{number}"})
+
+    def called(self):
+        """Return the jobs in the order of their calls."""
+        return [call.job for call in self.received]
+
+    def successes(self, job):
+        calls = (call for call in self.received if call.job == job and call.succeeded)
+        return [short(call.fire_time) for call in calls]
+
+    async def endings(self, job):
+        return [(run["state"], run["reason"]) for run in await self.executions(job)]
+
+    async def states(self, job):
+        """Return the state of each period since the story began."""
+        periods = await self.items(f"/jobs/{job}/periods?from={rfc3339(0)}")
+        return {short(from_rfc3339(period["fire_time"])): period["state"] for period in periods}
+
+    async def down(self):
+        """Return the alert type of each subject that is down."""
+        return {
+            subject["name"]: subject["trouble"]
+            for incident in await self.incidents()
+            for subject in incident["subjects"]
+            if not incident["closed_at"] and not subject["recovered_at"]
+        }
+
+
+def story(test):
+    """Run an async test whose first argument is a `Site`."""
+
+    @functools.wraps(test)
+    def run(**parameters):
+        world = World()
+        world.run(lambda: test(Site(world), **parameters))
+        assert not world.errors
+
+    run.__signature__ = inspect.Signature([*inspect.signature(test).parameters.values()][1:])
+    return run

@@ -1,0 +1,43 @@
+"""The four promises hold after every sequence. A failure prints the command that replays it."""
+
+import pytest
+
+from tests.simulation.periods import sequences
+from tests.simulation.periods.shapes import SHAPES
+from tests.support.scale import scaled
+
+every_shape = pytest.mark.parametrize("shape", SHAPES)
+
+
+def check(shape, selected, store="sqlite"):
+    if report := sequences.report(sequences.run(shape, selected, store), store):
+        pytest.fail(report, pytrace=False)
+
+
+@every_shape
+def test_the_promises_hold_after_a_failure_and_a_remedy(shape):
+    check(shape, sequences.after_openings(shape))
+
+
+@every_shape
+def test_the_promises_hold_after_long_sequences(shape):
+    check(shape, [sequences.seeded(shape, seed) for seed in range(scaled(10))])
+
+
+@pytest.mark.exhaustive
+@every_shape
+def test_the_promises_hold_after_a_failure_and_two_remedies(shape):
+    check(shape, sequences.after_openings(shape, 2))
+
+
+@pytest.mark.exhaustive
+@every_shape
+def test_the_promises_hold_after_any_two_steps(shape):
+    check(shape, sequences.every_sequence(shape, 2))
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("store", ["postgres", "replicated"])
+@every_shape
+def test_the_promises_hold_on(store, shape):
+    check(shape, [sequences.seeded(shape, seed) for seed in range(2)], store)

@@ -1,0 +1,107 @@
+"""An action says which periods it repeats, drops or leaves undone, and otherwise nothing."""
+
+import asyncio
+
+import pytest
+
+from tests.simulation.periods.site import story
+
+NIGHTLY = "0 1 * * *"
+NIGHT = "01-12T01:00"
+PERIOD = "2027-01-12T01:00:00+00:00"
+
+
+@story
+async def test_actions_on_a_healthy_job_have_no_warning(site):
+    await site.add_job("load", NIGHTLY)
+    await site.visit(NIGHT)
+    for action in ("trigger", "skip", "unskip", "pause", "resume"):
+        await site.act(f"/jobs/load/{action}")
+        assert not site.warning, action
+    await site.trigger("load", "2027-01-03")
+    assert not site.warning
+    await site.edit("load", schedule={"cron": "30 0 * * *"})
+    assert not site.warning
+
+
+@story
+async def test_naming_a_done_period_warns_of_the_repeat(site):
+    await site.add_job("load", NIGHTLY)
+    await site.visit(NIGHT)
+    await site.trigger("load", "2027-01-12")
+    assert site.warning == f"this run repeats the period {PERIOD}, which is done"
+
+
+@story
+async def test_a_later_time_warns_of_a_second_run_today(site):
+    await site.add_job("load", NIGHTLY)
+    await site.visit(NIGHT)
+    await site.edit("load", schedule={"cron": "0 2 * * *"})
+    assert "runs again at 2027-01-12T02:00" in site.warning
+
+
+@story
+async def test_an_earlier_time_warns_that_today_has_no_run(site):
+    await site.add_job("load", "0 2 * * *")
+    await site.go("01-12T01:30")
+    await site.edit("load", schedule={"cron": NIGHTLY})
+    assert site.warning == f"the job does not run today, because {PERIOD} has passed"
+
+
+@story
+async def test_an_edit_warns_that_it_drops_the_waiting_run(site):
+    await site.add_job("load", NIGHTLY)
+    await site.add_job("payroll", NIGHTLY, after=["load"])
+    site.failures["load"] = 1
+    await site.visit(NIGHT)
+    await site.edit("payroll", schedule={"cron": "30 0 * * *"})
+    assert PERIOD in site.warning
+    assert await site.endings("payroll") == [("cancelled", "changed")]
+
+
+@pytest.mark.parametrize(
+    ("path", "preview", "body"),
+    [
+        ("/executions:retry", {"dry_run": True}, {"since": "2027-01-12T00:00:00Z"}),
+        ("/incidents/1/retry", {"dry_run": True}, {}),
+        ("/jobs/pay/backfills", {}, {"from": "2027-01-12"}),
+    ],
+)
+@story
+async def test_retries_and_backfills_count_the_calls_that_may_have_succeeded(
+    site, path, preview, body
+):
+    await site.add_job("pay", NIGHTLY, delivery="at_most_once")
+    site.slow.add("pay")
+    await site.visit(NIGHT)
+    await site.world.kill()
+    await site.world.restart()
+    assert (await site.repair("pay"))["total"] == 0
+    counted = await site.post(path if preview else f"{path}:preview", body | preview)
+    assert (counted["uncertain"], site.called()) == (1, ["pay"])
+    await site.act(path, body)
+    assert site.warning == "this repeats 1 call of at_most_once jobs that may have succeeded"
+
+
+@pytest.mark.parametrize(
+    ("failures", "remedy", "words"),
+    [
+        (2, "repairs", None),
+        (1, "trigger", "1 period still needs a repair"),
+        (2, "trigger", "2 periods still need a repair"),
+    ],
+)
+@story
+async def test_a_recovery_message_counts_the_open_periods(site, failures, remedy, words):
+    settings = {"url": f"https://app.example.com/{site.name}/alerts"}
+    await site.require("PUT", "/channels/ops", {"kind": "webhook", "settings": settings})
+    await site.add_job("load", NIGHTLY)
+    site.failures["load"] = failures
+    await site.visit(*[NIGHT, "01-13T01:00"][:failures])
+    await site.act(f"/jobs/load/{remedy}")
+    await asyncio.sleep(60)
+    recovery = site.messages[-1]
+    (subject,) = recovery["data"]["incident"]["subjects"]
+    assert subject["recovered_at"]
+    assert subject["open_periods"] == (failures if words else 0)
+    assert words in str(recovery) if words else "a repair" not in str(recovery)
