@@ -11,6 +11,7 @@ from starlette.requests import Request
 
 from tests.support import build
 from tests.support.build import HOUR, NOW
+from tests.support.workers import shared_workers
 from tocsin.api.app import create_api
 from tocsin.api.auth.authenticator import Authenticator, Caller, anonymous_caller
 from tocsin.api.auth.loopback import LoopbackAuthenticator
@@ -32,6 +33,7 @@ from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.stats.cluster import ClusterService
+from tocsin.services.workers.pool import WorkerPool
 from tocsin.store.port import Claim, StorageLimits, Store
 from tocsin.telemetry.metrics import Metrics
 
@@ -160,6 +162,7 @@ def make_api(
     master_key: bool = True,
     ui: Path | None = None,
     attempt: Attempt | None = None,
+    workers: WorkerPool | None = None,
     **options: Any,
 ) -> Api:
     """The API over an open store."""
@@ -210,6 +213,7 @@ def make_api(
             kinds=kinds, described=describe_kinds(kinds.values()), test=tell
         ),
         by_ping_key=sign_in.authenticate_ping,
+        workers=workers or shared_workers(),
     )
     context = ApiContext(
         authenticator=authenticator or Everybody(),

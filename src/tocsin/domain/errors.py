@@ -22,6 +22,15 @@ class TocsinError(Exception):
 
     code = "error"
 
+    def __reduce__(self) -> tuple[object, ...]:
+        """Pickle the error for another process."""
+        return reduce_error(self)
+
+
+def reduce_error(error: Exception) -> tuple[object, ...]:
+    """Implement ``__reduce__`` for an error whose constructor takes more than its message."""
+    return Exception.__new__, (type(error), *error.args), vars(error)
+
 
 class InvalidInput(TocsinError):
     """Input was rejected; nothing was changed."""
@@ -95,6 +104,12 @@ class QueueFull(RateLimitExceeded):
     """A job's queue has no room for a delivery."""
 
     code = "queue_full"
+
+
+class WorkerFailed(TocsinError):
+    """A worker process ended unexpectedly; a retry may succeed."""
+
+    code = "worker_failed"
 
 
 class StoreError(TocsinError):

@@ -48,7 +48,7 @@ from tocsin.node.first_key import create_key_directly, ensure_first_key
 from tocsin.node.listening import find_public_url_problem, link_base
 from tocsin.node.local_runner import run_local_runner
 from tocsin.node.open_files import fit_to_open_files
-from tocsin.node.options import engine_options, job_defaults
+from tocsin.node.options import engine_options, job_defaults, worker_limits
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.peer_events import PeerEvents
 from tocsin.node.processes.role import ProcessRole, SupervisorLink
@@ -69,6 +69,7 @@ from tocsin.services.jobs.timed_pauses import JobResumer
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.store_probe import StoreProbe
+from tocsin.services.workers.pool import WorkerPool
 from tocsin.store.migrations import HEAD as SCHEMA_REVISION
 from tocsin.store.port import StorageLimits, Store
 from tocsin.telemetry.metrics import Metrics
@@ -299,6 +300,7 @@ class Node:
             by_ping_key=self._sign_in.authenticate_ping
             if settings.auth == "on"
             else _anonymous_scope,
+            workers=WorkerPool(worker_limits(settings)),
             max_monitors=settings.max_monitors,
             rate=None if rate is None else Rate(amount=rate.amount, seconds=rate.get_expiry()),
         )
@@ -378,7 +380,8 @@ class Node:
         at shutdown, to let job calls finish that cannot be interrupted.
         """
         async with self._telemetry.export_while_running(self._context, listener):
-            await self._serve_until_stopped(listener, settled, drain)
+            with contextlib.closing(self._services.workers):
+                await self._serve_until_stopped(listener, settled, drain)
 
     async def _serve_until_stopped(
         self,

@@ -1,6 +1,7 @@
 """Options for a node's components, derived from its settings."""
 
 from functools import lru_cache
+from typing import Any
 from urllib.parse import urlsplit
 
 from tocsin.delivery.http import EgressGuard, HttpClient
@@ -10,9 +11,11 @@ from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import Misfire, MisfirePolicy
 from tocsin.engine.options import EngineOptions
 from tocsin.node.listening import advertised_url, link_base
+from tocsin.node.memory import memory_limit
 from tocsin.node.open_files import files_for_calls
 from tocsin.node.settings import Settings
 from tocsin.services.jobs.definitions import JobDefaults
+from tocsin.services.workers.pool import WorkerLimits
 
 
 def egress_rules(settings: Settings, url: str, *, own: bool) -> EgressRules:
@@ -25,10 +28,30 @@ def egress_rules(settings: Settings, url: str, *, own: bool) -> EgressRules:
     )
 
 
+class _CachedHostCheck:
+    """Returns why jobs may not call a host. Unlike a cached method, it can be sent to a worker."""
+
+    def __init__(self, egress: EgressRules) -> None:
+        self._egress = egress
+        self._check = lru_cache(maxsize=4_096)(egress.why_host_forbidden)
+
+    def __call__(self, *address: Any) -> str | None:
+        return self._check(*address)
+
+    def __reduce__(self) -> tuple[object, ...]:
+        return _CachedHostCheck, (self._egress,)
+
+
+def worker_limits(settings: Settings) -> WorkerLimits:
+    """Build the budget of heavy work. The processes of a node share its memory equally."""
+    memory = settings.memory_limit or memory_limit()
+    return WorkerLimits(memory=memory // settings.processes, timeout=settings.worker_timeout)
+
+
 def job_defaults(settings: Settings, egress: EgressRules) -> JobDefaults:
     """Build the defaults for job definitions."""
     return JobDefaults(
-        check_host=lru_cache(maxsize=4_096)(egress.why_host_forbidden),
+        check_host=_CachedHostCheck(egress),
         require_extras=True,
         min_interval=settings.min_interval,
         timeout=settings.default_timeout,

@@ -395,6 +395,18 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         description="Maximum total size of job definitions, as JSON. A percentage such as `25%` "
         "refers to the memory at startup: the machine's, or the cgroup limit if that is lower.",
     )
+    memory_limit: Bytes | None = Field(
+        None,
+        ge=134_217_728,
+        description="The memory of the node with all its processes. Plans and other heavy requests "
+        "are refused if they would exceed it. By default the machine's, or the cgroup limit if "
+        "that is lower.",
+    )
+    worker_timeout: Duration = Field(
+        300_000,
+        ge=1_000,
+        description="Time limit of a plan, rehearsal, calendar import or export.",
+    )
     max_body: Bytes = Field(1_048_576, ge=1_024, description="Maximum request body size.")
     max_batch_body: Bytes = Field(67_108_864, ge=1_024, description="Maximum batch body size.")
     max_connections: int = Field(

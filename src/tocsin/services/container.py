@@ -5,7 +5,6 @@ from dataclasses import dataclass
 
 from tocsin.cluster.bus import Bus
 from tocsin.domain.access.keys import Rate
-from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.services.access.audit import AuditService
@@ -13,41 +12,31 @@ from tocsin.services.access.cluster_members import MemberService
 from tocsin.services.access.keys import KeyService
 from tocsin.services.access.user_sessions import UserSessionService
 from tocsin.services.alerts.active_silences import ActiveSilenceService
-from tocsin.services.alerts.boards import BoardService
-from tocsin.services.alerts.channels import ChannelKind, ChannelService, SendTest
+from tocsin.services.alerts.channels import ChannelKind, SendTest
 from tocsin.services.alerts.incident_retries import IncidentRetryService
 from tocsin.services.alerts.incident_timeline import IncidentTimelineService
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.alerts.quick_silences import QuickSilenceService
-from tocsin.services.alerts.rules_and_silences import RuleService, SilenceService
 from tocsin.services.alerts.stats import AlertStatsService
 from tocsin.services.backfills.service import BackfillService
-from tocsin.services.calendars.service import CalendarService
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.credentials.cache import CredentialCatalog
-from tocsin.services.credentials.service import CredentialService
 from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.executions.manual_retries import RetryService
 from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.service import HookService
 from tocsin.services.jobs.definitions import JobDefaults
-from tocsin.services.jobs.namespace_limits import LimitService
-from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.trial_calls import RequestRenderer, TrialCaller, TrialService
 from tocsin.services.monitors.json_reports import ReportService
 from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration import RegistrationService
-from tocsin.services.monitors.service import MonitorService
 from tocsin.services.periods.service import PeriodService
-from tocsin.services.pools.service import PoolService
-from tocsin.services.reliability.digests import DigestService
 from tocsin.services.reliability.service import ReliabilityService
-from tocsin.services.resources.draft import DraftStore, DraftVault, ResourceStore
-from tocsin.services.resources.owner_records import OwnerService
+from tocsin.services.resource_services import ResourceFactory, ResourceOptions, ResourceServices
 from tocsin.services.runners.enrolment import EnrolmentService
 from tocsin.services.runners.polls_and_runner_choice import RunnerPolls
 from tocsin.services.runners.registry import RunnerService
@@ -56,32 +45,13 @@ from tocsin.services.runners.takes_and_results import CommandRunService
 from tocsin.services.search.service import SearchService
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
-from tocsin.services.secrets.service import SecretService
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.job_history import JobHistoryService
 from tocsin.services.stats.service import StatsService
 from tocsin.services.stats.timeline import TimelineService
 from tocsin.services.stats.timeline_periods import TimelinePeriodService
+from tocsin.services.workers.pool import WorkerPool
 from tocsin.store.port import StorageLimits, Store
-
-
-@dataclass(frozen=True, kw_only=True)
-class ResourceServices:
-    """The services that save and delete resources, and so also work on a draft."""
-
-    jobs: JobService
-    monitors: MonitorService
-    secrets: SecretService
-    credentials: CredentialService
-    calendars: CalendarService
-    pools: PoolService
-    limits: LimitService
-    channels: ChannelService
-    rules: RuleService
-    silences: SilenceService
-    boards: BoardService
-    digests: DigestService
-    owners: OwnerService
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -122,6 +92,8 @@ class Services(ResourceServices):
     alert_stats: AlertStatsService
     draft: Callable[[CallerScope], ResourceServices]
     """Builds services whose writes to a caller's namespace stay in memory."""
+    factory: ResourceFactory
+    workers: WorkerPool
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -153,6 +125,7 @@ def make_services(
     forget_keys: Callable[[], None],
     channels: ChannelDependencies,
     by_ping_key: PingKeyLookup,
+    workers: WorkerPool,
     max_monitors: int = 100_000,
     rate: Rate | None = None,
     credentials: CredentialCatalog | None = None,
@@ -165,61 +138,26 @@ def make_services(
     catalog = credentials or CredentialCatalog(store)
     new_id = Uuid7(now)
 
-    def make_resource_services(
-        store: ResourceStore, bus: Bus, vault: Vault, catalog: CredentialCatalog
-    ) -> ResourceServices:
-        secrets = SecretService(store=store, vault=vault, cipher=cipher, now=now, new_id=new_id)
-        jobs = JobService(
-            store=store,
-            bus=bus,
-            now=now,
-            new_id=new_id,
+    factory = ResourceFactory(
+        options=ResourceOptions(
             limits=limits,
             defaults=defaults,
             max_batch=max_batch,
-            vault=vault,
-            ensure_signing=secrets.ensure_signing_key,
-        )
-        return ResourceServices(
-            jobs=jobs,
-            monitors=MonitorService(store=store, now=now, new_id=new_id, max_monitors=max_monitors),
-            secrets=secrets,
-            credentials=CredentialService(
-                store=store,
-                now=now,
-                new_id=new_id,
-                vault=vault,
-                catalog=catalog,
-                check_host=defaults.check_host,
-            ),
-            calendars=CalendarService(store=store, now=now, new_id=new_id),
-            pools=PoolService(store=store, bus=bus, now=now, new_id=new_id),
-            limits=LimitService(store=store, now=now, new_id=new_id, cache=jobs.namespace_limits),
-            channels=ChannelService(
-                store=store,
-                now=now,
-                new_id=new_id,
-                kinds=channels.kinds,
-                described=channels.described,
-                cipher=cipher,
-                vault=vault,
-                test=channels.test,
-                timezone=channels.timezone,
-            ),
-            rules=RuleService(store=store, now=now, new_id=new_id),
-            silences=SilenceService(store=store, now=now, new_id=new_id),
-            boards=BoardService(store=store, now=now, new_id=new_id),
-            digests=DigestService(store=store, now=now, new_id=new_id),
-            owners=OwnerService(store=store, now=now, new_id=new_id),
-        )
-
-    def draft(scope: CallerScope) -> ResourceServices:
-        drafted = DraftStore(store, scope.namespace, now)
-        may_define = scope.grant.allows(Action.DEFINE)
-        secrets = DraftVault(vault, drafted, cipher=cipher, now=now, with_values=may_define)
-        return make_resource_services(drafted, Bus(), secrets, catalog.for_store(drafted))
-
-    stored = make_resource_services(store, bus, vault, catalog)
+            max_monitors=max_monitors,
+            cipher=cipher,
+            channel_kinds=channels.kinds,
+            described_channels=channels.described,
+            alert_timezone=channels.timezone,
+            catalog=catalog.factory(),
+        ),
+        store=store,
+        vault=vault,
+        now=now,
+        new_id=new_id,
+        offload=workers.offload,
+        send_test=channels.test,
+    )
+    stored = factory.make(bus, catalog)
     jobs, monitors = stored.jobs, stored.monitors
     incidents = IncidentService(store=store, now=now, new_id=new_id)
     ingester = ReportIngester(store, now)
@@ -228,7 +166,7 @@ def make_services(
     polls = RunnerPolls(store=store, bus=bus, deferred=deferred, now=now)
     runs = CommandRunService(store=store, bus=bus, deferred=deferred, vault=vault, now=now)
     schedules = ScheduleService(
-        jobs, lambda scope: draft(scope).jobs, lambda: UpgradeGuard.load(store, now())
+        jobs, lambda scope: factory.draft(scope).jobs, lambda: UpgradeGuard.load(store, now())
     )
     runners = RunnerService(
         store=store,
@@ -296,6 +234,8 @@ def make_services(
         quick_silences=QuickSilenceService(store=store, now=now, new_id=new_id),
         active_silences=ActiveSilenceService(store=store, now=now),
         reliability=ReliabilityService(store=store, now=now, jobs=jobs, monitors=monitors),
-        draft=draft,
+        draft=factory.draft,
+        factory=factory,
+        workers=workers,
         alert_stats=AlertStatsService(store=store, now=now),
     )

@@ -92,7 +92,7 @@ class Metrics(Collector):
             self._executions.init_series(state.value, "")
         self._executions.init_series(State.FAILED.value, Reason.LOST.value)
         self._attempts.init_series("success")
-        for limit in ("jobs", "bytes", "disk", "connections"):
+        for limit in ("jobs", "bytes", "disk", "connections", "memory", "time"):
             self._rejections.init_series(limit)
 
         gauge = partial(Gauge, registry=self.registry)

@@ -7,6 +7,7 @@ from datetime import datetime
 import pytest
 
 from tests.api.harness import JOB, JOBS
+from tests.support.workers import workers_in_this_process
 from tocsin.services.calendars import libraries
 
 CALENDARS = "/api/v1/calendars"
@@ -234,7 +235,7 @@ async def test_only_a_refresh_takes_new_holidays_and_it_shows_their_effect(api, 
         runs = await api.get(f"{JOBS}/report/preview", after="2032-01-01T00:00:00Z")
         return runs["items"][0]["local"][:10]
 
-    with monkeypatch.context() as patch:
+    with monkeypatch.context() as patch, workers_in_this_process(api.context.services.workers):
         patch.setattr(libraries, "is_installed", lambda _: False)
         assert (await api.ask("PUT", OFFICE, json=definition)).json() == stored
         assert await api.problems("POST", f"{OFFICE}/refresh") == [("country", "missing_extra")]

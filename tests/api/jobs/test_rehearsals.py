@@ -8,6 +8,7 @@ from tests.api.harness import JOB, JOBS, Api, serving
 from tests.support import build
 from tests.support.build import DAY, HOUR, NOW
 from tests.support.stores import InMemory
+from tests.support.workers import workers_in_this_process
 from tocsin.domain.instant import format_instant
 
 REHEARSE = f"{JOBS}:rehearse"
@@ -115,6 +116,7 @@ async def test_the_year_of_all_jobs_says_how_many_it_left_out(
     monkeypatch.setattr("tocsin.services.stats.timeline.MAX_JOBS", 100)
     jobs = [named(f"job-{number}", "0 0 1 7 *") for number in range(103)]
     await api.ask("POST", f"{JOBS}:batch", status=201, json={"jobs": jobs})
-    told = await api.get("/api/v1/timeline/year")
+    with workers_in_this_process(api.context.services.workers):
+        told = await api.get("/api/v1/timeline/year")
     assert (told["fires"], told["left_out"]) == ({"before": 100, "after": 100}, 3)
     assert [(one["kind"], one["by_change"]) for one in told["findings"]] == [("crowd", False)]

@@ -1,7 +1,5 @@
 """``POST /plan``, ``POST /apply`` and ``GET /export``."""
 
-import asyncio
-
 import pytest
 
 from tests.api.access.callers import guarded
@@ -23,7 +21,7 @@ from tests.support.scale import seeds
 from tests.support.stores import InMemory
 from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, plural
 from tocsin.services.common.documents import DocumentService
-from tocsin.services.resources.plan_and_apply import Planner
+from tocsin.services.resources.configuration_handlers import PoolHandler
 
 
 def credential(*origins):
@@ -161,38 +159,26 @@ async def test_an_edit_during_an_apply_is_not_overwritten(api, monkeypatch):
         }
 
     await send(api.client, "apply", **file("first"))
-    plan = Planner._plan
+    save = PoolHandler.save
 
-    async def plan_then_edit(*arguments):
-        planned = await plan(*arguments)
-        for section, (one,) in file("by hand").items():
-            await api.ask("PUT", f"{API}/{section}/a", status=200, json=one)
-        return planned
+    edits = file("by hand")
 
-    monkeypatch.setattr(Planner, "_plan", plan_then_edit)
+    async def edit_then_save(*arguments):
+        while edits:
+            section, (definition,) = edits.popitem()
+            await api.ask("PUT", f"{API}/{section}/a", status=200, json=definition)
+        return await save(*arguments)
+
+    monkeypatch.setattr(PoolHandler, "save", edit_then_save)
     done = await send(api.client, "apply", **file("second"))
     assert [step["result"] for step in done["steps"]] == ["failed"] * 3
     stored = await state(api)
     assert {stored[key]["description"] for key in actions(done)} == {"by hand"}
 
 
-async def test_plans_of_one_caller_take_turns_and_let_other_tasks_run(api, monkeypatch):
-    put, saved = DocumentService.put, []
-
-    async def noting_put(self, name, *arguments, **options):
-        saved.append(name[0])
-        asyncio.get_running_loop().call_soon(saved.append, " ")
-        return await put(self, name, *arguments, **options)
-
-    def pools(prefix, count):
-        return [{"name": f"{prefix}{number}", "concurrency": 1} for number in range(count)]
-
-    monkeypatch.setattr(DocumentService, "put", noting_put)
-    await asyncio.gather(*(send(api.client, "plan", pools=pools(one, 250)) for one in "ab"))
-    stretches = "".join(saved).split()
-    assert max(map(len, stretches)) <= 100
-    assert "".join(stretches) in ("a" * 250 + "b" * 250, "b" * 250 + "a" * 250)
-    refusal = await send(api.client, "plan", status=422, pools=pools("a", 1_001))
+async def test_a_section_has_a_limit(api):
+    pools = [{"name": f"a{number}", "concurrency": 1} for number in range(1_001)]
+    refusal = await send(api.client, "plan", status=422, pools=pools)
     assert refusal["detail"] == "resources.pools: must have at most 1,000 entries"
 
 
@@ -287,7 +273,7 @@ async def test_a_registered_kind_is_planned_exported_found_owned_and_audited(api
 
 async def test_the_credential_of_an_sqs_input_keeps_its_origin(api):
     origin = "https://sqs.eu-west-1.amazonaws.com"
-    api.context.services.credentials._catalog.inputs = {("default", "aws"): f"{origin}/1/queue"}
+    api.context.services.credentials._catalog.inputs["default", "aws"] = f"{origin}/1/queue"
     aws = {"type": "aws", "access_key_id": "AKIA", "secret_access_key": "{{ secret.CLIENT }}"}
     await api.ask("PUT", f"{API}/credentials/aws", status=201, json=aws | {"origins": [origin]})
     moved = aws | {"name": "aws", "origins": ORIGINS}

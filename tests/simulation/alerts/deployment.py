@@ -20,6 +20,7 @@ from tests.support.postgres import new_database
 from tests.support.replicated_store import ComparedStore
 from tests.support.stores import _ByCallersClock, _migrated
 from tests.support.virtual_loop import PROCESS, Process
+from tests.support.workers import WorkerThread
 from tocsin.api.app import create_api
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.http import HttpOutcome
@@ -253,6 +254,7 @@ class Deployment:
                 "tocsin.node.node.create_api": _shared_api,
                 "tocsin.node.node.make_server": _Server,
                 "tocsin.node.outbound.http_client": lambda *_: _HttpClient(self._respond),
+                "tocsin.services.workers.pool.WorkerProcess": WorkerThread,
                 "uuid.uuid4": new_uuid,
             }.items():
                 stack.enter_context(patch(target, value))

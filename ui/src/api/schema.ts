@@ -32,7 +32,7 @@ export interface paths {
         put?: never;
         /**
          * Apply a file
-         * @description Makes the changes of the file's plan. A refused step does not stop the others, but then nothing is deleted. Safe to repeat. A node handles one file at a time for each key.
+         * @description Makes the changes of the file's plan. A refused step does not stop the others, but then nothing is deleted. Safe to repeat. A node handles one file at a time for each namespace.
          */
         post: operations["applyFile"];
         delete?: never;
@@ -897,7 +897,7 @@ export interface paths {
         put?: never;
         /**
          * Simulate a change over the coming year
-         * @description Simulates a year of runs before and after a `PUT` of each job. Lists removed, moved and added runs, the effect of clock changes, and calls per host and minute. Makes no calls and changes nothing. Needs only read permission, and counts as a read. Requests are processed one at a time, each with at most 1,000 jobs and 366 days.
+         * @description Simulates a year of runs before and after a `PUT` of each job. Lists removed, moved and added runs, the effect of clock changes, and calls per host and minute. Makes no calls and changes nothing. Needs only read permission, and counts as a read. A request has at most 1,000 jobs and 366 days.
          */
         post: operations["rehearseJobs"];
         delete?: never;
@@ -8054,6 +8054,11 @@ export interface components {
              * @description How many more resources `prune` would delete.
              */
             obsolete: number;
+            /**
+             * Omitted
+             * @description Steps with an error beyond the 1,000 that are listed.
+             */
+            omitted?: number;
             /** Steps */
             steps: components["schemas"]["StepOut"][];
             /** Warnings */

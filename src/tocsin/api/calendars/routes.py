@@ -1,19 +1,19 @@
 """Routes under ``/api/v1/calendars``."""
 
 from collections.abc import Sequence
+from functools import partial
 from typing import Annotated, Any
 
 from fastapi import FastAPI, Query, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import read_json
+from tocsin.api.http.body import parse_json
 from tocsin.api.http.openapi import request_docs, response_docs
-from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.api.http.workers import respond_from_worker
 from tocsin.api.jobs.rehearsals import MAX_NAMED_JOBS, RehearsalOut
 from tocsin.api.resources.documents import DocumentRef, add_document_routes
 from tocsin.domain.access.permissions import Action
@@ -28,6 +28,9 @@ from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
 from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
+from tocsin.services.common.scope import CallerScope
+from tocsin.services.resource_services import ResourceServices
+from tocsin.services.workers.workspace import Workspace
 from tocsin.store.port.documents import Document, DocumentKind
 
 EXAMPLE = {"country": "DE", "region": "BY", "closed": ["2027-12-24..2027-12-31 Winter break"]}
@@ -125,7 +128,6 @@ async def _render(documents: Sequence[Document]) -> list[dict[str, Any]]:
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for calendars."""
-    calendars = context.services.calendars
     add_document_routes(
         app,
         context,
@@ -144,9 +146,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ, all_tags=True)
     async def rehearse_calendar(name: DocumentRef, request: Request) -> Response:
-        data = await read_json(request, context.body_limits.body)
-        change = await calendars.with_scope(get_caller_scope(request)).rehearse(name, data)
-        return json_response(_change_json(change))
+        work = partial(_rehearse, name=name)
+        return await respond_from_worker(context, request, work, limit=context.body_limits.body)
 
     @app.post(
         "/api/v1/calendars/{name}/refresh",
@@ -162,5 +163,21 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         *,
         dry_run: Annotated[bool, Query(description="Return the result without saving.")] = False,
     ) -> Response:
-        service = calendars.with_scope(get_caller_scope(request))
-        return json_response(_change_json(await service.refresh(name, dry_run=dry_run)))
+        work = partial(_refresh, name=name, dry_run=dry_run)
+        return await respond_from_worker(context, request, work)
+
+
+async def _rehearse(workspace: Workspace, name: str) -> dict[str, Any]:
+    calendars = workspace.services.calendars.with_scope(workspace.scope)
+    return _change_json(await calendars.rehearse(name, parse_json(workspace.read_body())))
+
+
+async def _refresh(workspace: Workspace, name: str, dry_run: bool) -> dict[str, Any]:
+    change = await workspace.services.calendars.with_scope(workspace.scope).rehearse_refresh(name)
+    if not dry_run:
+        await workspace.save(_save_refresh, workspace.scope, name)
+    return _change_json(change)
+
+
+async def _save_refresh(services: ResourceServices, scope: CallerScope, name: str) -> None:
+    await services.calendars.with_scope(scope).refresh(name)

@@ -13,7 +13,7 @@ from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.json_errors import explain_json_error, locate_decode_error
 
 _CLOSE = {"Connection": "close"}
-_RAISE_LIMIT = "split it, or raise the server's limit (TOCSIN_MAX_BODY, TOCSIN_MAX_BATCH_BODY)"
+RAISE_LIMIT = "split it, or raise the server's limit (TOCSIN_MAX_BODY, TOCSIN_MAX_BATCH_BODY)"
 NDJSON_TYPES = frozenset({"application/x-ndjson", "application/ndjson", "application/jsonl"})
 """Media types of newline-delimited JSON."""
 
@@ -33,7 +33,7 @@ def is_body_read(request: Request) -> bool:
     return _READ in request.scope
 
 
-async def read_bytes(request: Request, limit: int, *, remedy: str = _RAISE_LIMIT) -> bytes:
+async def read_bytes(request: Request, limit: int, *, remedy: str = RAISE_LIMIT) -> bytes:
     """Read the body, rejecting it (413) as soon as it exceeds ``limit`` bytes."""
     chunks = [chunk async for chunk in stream_bytes(request, limit, remedy=remedy)]
     return chunks[0] if len(chunks) == 1 else b"".join(chunks)
@@ -53,7 +53,7 @@ async def stream_bytes(request: Request, limit: int, *, remedy: str) -> AsyncIte
         yield chunk
 
 
-async def read_json(request: Request, limit: int, *, remedy: str = _RAISE_LIMIT) -> Any:
+async def read_json(request: Request, limit: int, *, remedy: str = RAISE_LIMIT) -> Any:
     """Read and parse a JSON body.
 
     Rejects other media types (415), oversized bodies (413), invalid JSON (400) and U+0000, which
@@ -67,6 +67,12 @@ async def read_json_bytes(request: Request, limit: int) -> bytes:
     """Check the media type and read the unparsed JSON body."""
     _check_media_type(request)
     return await read_bytes(request, limit)
+
+
+def stream_json(request: Request, limit: int, *, remedy: str = RAISE_LIMIT) -> AsyncIterator[bytes]:
+    """Check the media type, and yield the unparsed JSON body in chunks."""
+    _check_media_type(request)
+    return stream_bytes(request, limit, remedy=remedy)
 
 
 async def read_optional_json(request: Request, limit: int) -> Any:

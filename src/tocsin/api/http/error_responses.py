@@ -24,6 +24,8 @@ from tocsin.domain.errors import (
     StoreLocked,
     StoreUnavailable,
     TocsinError,
+    WorkerFailed,
+    reduce_error,
 )
 from tocsin.services.common.validation import MAX_PROBLEMS, to_field_problem
 
@@ -32,6 +34,8 @@ log = structlog.stdlib.get_logger("tocsin.api")
 MEDIA_TYPE = "application/problem+json"
 RETRY_AFTER = "2"
 """Seconds that clients should wait when the store is unavailable."""
+
+MAX_LISTED_ERRORS = 1_000
 
 TITLES = {
     "already_ended": "The execution has ended",
@@ -72,6 +76,7 @@ TITLES = {
     "unauthorized": "Authentication required",
     "unsupported_media_type": "Unsupported media type",
     "version_mismatch": "The resource has changed",
+    "worker_failed": "A worker process has ended",
     "wrong_status": "Not allowed in this status",
 }
 """The title of each error code."""
@@ -101,6 +106,10 @@ class RequestRejected(Exception):
         self.detail = detail
         self.errors = errors
         self.headers = headers
+
+    def __reduce__(self) -> tuple[object, ...]:
+        """Pickle the error for another process."""
+        return reduce_error(self)
 
 
 def problem_response(
@@ -141,6 +150,9 @@ def error_response(error: TocsinError, *, reading: bool = False) -> Response:
             return problem_response(429, error.code, str(error), headers=headers)
         case CapacityExceeded() | StoreFull():
             return problem_response(507, error.code, str(error))
+        case WorkerFailed():
+            headers = {"Retry-After": RETRY_AFTER}
+            return problem_response(503, error.code, str(error), headers=headers)
         case StoreLocked():
             detail = (
                 "another program has locked the database, such as a shell or a backup; close it "
@@ -157,6 +169,22 @@ def error_response(error: TocsinError, *, reading: bool = False) -> Response:
         detail = "a part of the database cannot be read; see the server log"
         return problem_response(500, error.code, detail)
     return internal_error_response()
+
+
+class ErrorBudget:
+    """Bounds a response in which many items have an error each."""
+
+    def __init__(self) -> None:
+        self._left = MAX_LISTED_ERRORS
+
+    def shorten(self, error: TocsinError) -> TocsinError:
+        """Return an error as it is, or with only its first field once the budget is used up."""
+        if not isinstance(error, InvalidInput):
+            return error
+        if self._left <= 0:
+            return InvalidInput(error.problems[:1])
+        self._left -= len(error.problems)
+        return error
 
 
 def internal_error_response() -> Response:

@@ -6,19 +6,18 @@ from fastapi import FastAPI, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import read_json
+from tocsin.api.http.body import parse_json
 from tocsin.api.http.openapi import request_docs, response_docs
-from tocsin.api.http.responses import json_response
 from tocsin.api.http.schemas import Instant
+from tocsin.api.http.workers import respond_from_worker
 from tocsin.api.jobs.examples import REHEARSAL
-from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.routes import PREFIX
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.rehearsal import Kind
 from tocsin.services.jobs.rehearsals import RehearsalIn, RehearsalService
+from tocsin.services.workers.workspace import Workspace
 
 MAX_NAMED_JOBS = 20
 """Maximum job names listed in a finding; further jobs are only counted."""
@@ -26,8 +25,8 @@ MAX_NAMED_JOBS = 20
 _REHEARSE = (
     "Simulates a year of runs before and after a `PUT` of each job. Lists removed, moved and "
     "added runs, the effect of clock changes, and calls per host and minute. Makes no calls and "
-    "changes nothing. Needs only read permission, and counts as a read. Requests are processed "
-    "one at a time, each with at most 1,000 jobs and 366 days.\n"
+    "changes nothing. Needs only read permission, and counts as a read. A request has "
+    "at most 1,000 jobs and 366 days.\n"
 )
 
 
@@ -78,8 +77,6 @@ class YearOut(RehearsalOut):
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes that simulate the coming year's scheduled runs."""
-    rehearsals = RehearsalService(context.now)
-    timeline = context.services.timeline
 
     @app.post(
         f"{PREFIX}:rehearse",
@@ -90,12 +87,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def rehearse_jobs(request: Request) -> Response:
-        data = await read_json(request, context.body_limits.batch)
-        scope = get_caller_scope(request)
-        jobs = context.services.draft(scope).jobs.with_scope(scope.for_draft())
-        with tune_for_batch():
-            found = await rehearsals.rehearse(data, jobs=jobs, timeline=timeline.with_scope(scope))
-        return json_response(found.to_json(jobs=MAX_NAMED_JOBS))
+        limit = context.body_limits.batch
+        return await respond_from_worker(context, request, _rehearse, limit=limit)
 
     @app.get(
         "/api/v1/timeline/year",
@@ -105,7 +98,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_year(request: Request) -> Response:
-        found, left_out = await rehearsals.rehearse_current(
-            timeline.with_scope(get_caller_scope(request))
-        )
-        return json_response({**found.to_json(jobs=MAX_NAMED_JOBS), "left_out": left_out})
+        return await respond_from_worker(context, request, _rehearse_year)
+
+
+async def _rehearse(workspace: Workspace) -> object:
+    data, scope = parse_json(workspace.read_body()), workspace.scope
+    jobs = workspace.draft(scope).jobs.with_scope(scope.for_draft())
+    rehearsals = RehearsalService(workspace.now)
+    found = await rehearsals.rehearse(data, jobs=jobs, timeline=workspace.timeline)
+    return found.to_json(jobs=MAX_NAMED_JOBS)
+
+
+async def _rehearse_year(workspace: Workspace) -> object:
+    found, left_out = await RehearsalService(workspace.now).rehearse_current(workspace.timeline)
+    return {**found.to_json(jobs=MAX_NAMED_JOBS), "left_out": left_out}

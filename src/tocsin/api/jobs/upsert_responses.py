@@ -5,14 +5,12 @@ from collections.abc import Sequence
 from typing import Annotated
 
 import orjson
-from fastapi import Request
 from pydantic import Field
-from starlette.responses import Response
 from typing_extensions import TypedDict
 
-from tocsin.api.http.error_responses import handle_exception
-from tocsin.api.http.responses import JSON
+from tocsin.api.http.error_responses import ErrorBudget, error_response
 from tocsin.api.http.schemas import Problem
+from tocsin.domain.errors import TocsinError
 from tocsin.services.jobs.upserts import Outcome, Result, UpsertedJob
 
 SLICE = 200
@@ -51,26 +49,29 @@ EXAMPLE = {
 }
 
 
-async def bulk_upsert_response(
-    request: Request, items: Sequence[object], outcomes: Sequence[Outcome], *, stored: bool
-) -> Response:
+async def render_upserts(
+    items: Sequence[object], outcomes: Sequence[Outcome], *, stored: bool
+) -> bytes:
     """Build the response to a bulk create-or-replace request, with a result for each job.
 
     In a dry run (``stored`` is false), new jobs have no id or version.
     """
     parts: list[bytes] = []
+    budget = ErrorBudget()
     for index, (item, outcome) in enumerate(zip(items, outcomes, strict=True)):
         if index % SLICE == 0:
             await asyncio.sleep(0)
         if isinstance(outcome, UpsertedJob):
             parts.append(orjson.dumps(_render_upsert_result(outcome, stored=stored)))
             continue
-        response = await handle_exception(request, outcome)
+        if not isinstance(outcome, TocsinError):
+            raise outcome
+        response = error_response(budget.shorten(outcome))
         name = item.get("name") if isinstance(item, dict) else None
         start = {"name": name} if isinstance(name, str) else {}
         rendered = orjson.dumps({**start, "status": response.status_code})
         parts.append(b'%b,"problem":%b}' % (rendered[:-1], bytes(response.body)))
-    return Response(b'{"items":[%b]}' % b",".join(parts), media_type=JSON)
+    return b'{"items":[%b]}' % b",".join(parts)
 
 
 def _render_upsert_result(put: UpsertedJob, *, stored: bool) -> JobPutOut:

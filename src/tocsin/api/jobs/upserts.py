@@ -5,15 +5,19 @@ from fastapi import FastAPI, Request, Response
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import read_json
+from tocsin.api.http.body import parse_json, read_json
 from tocsin.api.http.openapi import request_docs, response_docs
+from tocsin.api.http.responses import JSON
+from tocsin.api.http.workers import respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
 from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.routes import PREFIX
-from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
+from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, render_upserts
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.errors import CapacityExceeded
 from tocsin.services.jobs.schemas import BatchIn
 from tocsin.services.jobs.upserts import BatchPutIn, JobUpserter
+from tocsin.services.workers.workspace import Workspace
 
 COMPARE = f"{PREFIX}:compare"
 _PUT = (
@@ -31,15 +35,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the bulk upsert and compare routes."""
     limit = context.body_limits.batch
 
-    async def bulk_response(request: Request, *, store: bool) -> Response:
-        scope = get_caller_scope(request)
-        services = context.services if store else context.services.draft(scope)
-        jobs = services.jobs.with_scope(scope.for_draft())
-        items = jobs.read_batch_items(await read_json(request, limit))
-        with tune_for_batch():
-            outcomes = await JobUpserter(jobs).put(items, conditions=store)
-            return await bulk_upsert_response(request, items, outcomes, stored=store)
-
     @app.put(
         f"{PREFIX}:batch",
         summary="Create or replace many jobs by name",
@@ -49,7 +44,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.DEFINE)
     async def put_jobs(request: Request) -> Response:
-        return await bulk_response(request, store=True)
+        jobs = context.services.jobs.with_scope(get_caller_scope(request))
+        items = jobs.read_batch_items(await read_json(request, limit))
+        with tune_for_batch():
+            outcomes = await JobUpserter(jobs).put(items)
+            for outcome in outcomes:
+                if isinstance(outcome, CapacityExceeded):
+                    context.metrics.count_rejection(outcome.limit)
+            return Response(await render_upserts(items, outcomes, stored=True), media_type=JSON)
 
     @app.post(
         COMPARE,
@@ -62,4 +64,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def compare_jobs(request: Request) -> Response:
-        return await bulk_response(request, store=False)
+        return await respond_from_worker(context, request, _compare, limit=limit)
+
+
+async def _compare(workspace: Workspace) -> bytes:
+    jobs = workspace.draft(workspace.scope).jobs.with_scope(workspace.scope.for_draft())
+    items = jobs.read_batch_items(parse_json(workspace.read_body()))
+    outcomes = await JobUpserter(jobs).put(items, conditions=False)
+    return await render_upserts(items, outcomes, stored=False)

@@ -1,30 +1,30 @@
 """The routes that plan, apply and export whole files."""
 
-import asyncio
+from functools import partial
 from typing import Annotated, Any, Literal, NotRequired
-from weakref import WeakValueDictionary
 
 import orjson
 from fastapi import FastAPI, Query, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
-from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import read_json
-from tocsin.api.http.error_responses import error_response
+from tocsin.api.http.body import parse_json
+from tocsin.api.http.error_responses import MAX_LISTED_ERRORS, ErrorBudget, error_response
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Problem, page_schema
+from tocsin.api.http.workers import respond_from_worker
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.resources.kinds import KINDS, plural
 from tocsin.services.common.validation import validate_input
-from tocsin.services.resources.export import export_resources
+from tocsin.services.resources.export import Export, export_resources
 from tocsin.services.resources.plan_and_apply import Plan, Planner
 from tocsin.services.resources.schemas import ApplyIn, PlanIn
-from tocsin.services.resources.steps import Step, StepAction, cooperatively
+from tocsin.services.resources.steps import Step, StepAction
+from tocsin.services.workers.workspace import Workspace
 
 EXAMPLE = {"owner": "shop", "resources": {"pools": [{"name": "orders-db", "concurrency": 1}]}}
 
@@ -71,6 +71,9 @@ class PlanOut(TypedDict):
     changes: Annotated[bool, Field(description="Whether resources or their file sets change.")]
     obsolete: Annotated[int, Field(description="How many more resources `prune` would delete.")]
     warnings: list[str]
+    omitted: Annotated[
+        NotRequired[int], Field(description="Steps with an error beyond the 1,000 that are listed.")
+    ]
 
 
 class LeftOutOut(TypedDict):
@@ -103,19 +106,10 @@ ResourceKindList = page_schema("ResourceKindList", ResourceKindOut, "In the orde
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for whole files."""
-    turns: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
 
     async def respond(request: Request, *, apply: bool) -> Response:
-        body = await read_json(request, context.body_limits.batch, remedy=_TOO_LARGE)
-        scope = get_caller_scope(request)
-        schema: Any = ApplyIn if apply else PlanIn
-        planner = Planner(context.services, scope, validate_input(schema, body), context.now())
-        if apply and not scope.grant.allows(Action.READ):
-            raise Forbidden("applying a file needs the permission read as well as define")
-        # One file at a time, so that no caller's plans crowd out fires or other callers.
-        async with turns.setdefault((scope.grant.namespace, scope.actor.name), asyncio.Lock()):
-            plan = await (planner.apply() if apply else planner.plan())
-            return await _plan_response(plan, applied=apply)
+        work, limit = partial(_plan_or_apply, apply=apply), context.body_limits.batch
+        return await respond_from_worker(context, request, work, limit=limit, remedy=_TOO_LARGE)
 
     @app.post(
         "/api/v1/plan",
@@ -134,7 +128,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Apply a file",
         description="Makes the changes of the file's plan. A refused step does not stop the "
         "others, but then nothing is deleted. Safe to repeat. A node handles one file at a time "
-        "for each key.",
+        "for each namespace.",
         responses=response_docs(200, PlanOut, "The plan, with the result of each step"),
         openapi_extra=request_docs(ApplyIn, EXAMPLE),
     )
@@ -154,8 +148,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             str | None, Query(max_length=100, description="Only the resources of this file set.")
         ] = None,
     ) -> Response:
-        scope = get_caller_scope(request)
-        return json_response(await export_resources(context.services, scope, owner, context.now()))
+        return await respond_from_worker(context, request, partial(_export, owner=owner))
 
     @app.get(
         "/api/v1/resource-kinds",
@@ -168,19 +161,34 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return json_response(items_json(kinds, None))
 
 
-async def _plan_response(plan: Plan, *, applied: bool) -> Response:
-    steps = [_step_json(step, applied=applied) async for step in cooperatively(plan.steps)]
-    return json_response(
-        {
-            "steps": steps,
-            "changes": plan.changes_owners or any(step.is_change for step in plan.steps),
-            "obsolete": plan.obsolete,
-            "warnings": plan.warnings,
-        }
-    )
+async def _plan_or_apply(workspace: Workspace, apply: bool) -> dict[str, Any]:
+    schema: Any = ApplyIn if apply else PlanIn
+    planner = Planner(workspace, validate_input(schema, parse_json(workspace.read_body())))
+    if apply and not workspace.scope.grant.allows(Action.READ):
+        raise Forbidden("applying a file needs the permission read as well as define")
+    return _plan_json(await (planner.apply() if apply else planner.plan()), applied=apply)
 
 
-def _step_json(step: Step[Any], *, applied: bool) -> dict[str, Any]:
+async def _export(workspace: Workspace, owner: str | None) -> Export:
+    return await export_resources(workspace.services, workspace.scope, owner, workspace.now())
+
+
+def _plan_json(plan: Plan, *, applied: bool) -> dict[str, Any]:
+    omitted = set([step for step in plan.steps if step.error][MAX_LISTED_ERRORS:])
+    budget = ErrorBudget()
+    fields = {
+        "steps": [_step_json(step, applied, budget) for step in plan.steps if step not in omitted],
+        "changes": plan.changes_owners or any(step.is_change for step in plan.steps),
+        "obsolete": plan.obsolete,
+        "warnings": plan.warnings,
+    }
+    if omitted:
+        warning = f"{len(omitted):,} more steps have errors, and are not listed"
+        fields |= {"omitted": len(omitted), "warnings": [*plan.warnings, warning]}
+    return fields
+
+
+def _step_json(step: Step[Any], applied: bool, budget: ErrorBudget) -> dict[str, Any]:
     fields = {
         "kind": step.kind,
         "name": step.name,
@@ -189,6 +197,6 @@ def _step_json(step: Step[Any], *, applied: bool) -> dict[str, Any]:
         "warning": step.warning,
         "differences": step.differences or None,
         "result": ("failed" if step.error else _RESULTS.get(step.action)) if applied else None,
-        "error": step.error and orjson.loads(error_response(step.error).body),
+        "error": step.error and orjson.loads(error_response(budget.shorten(step.error)).body),
     }
     return {name: value for name, value in fields.items() if value is not None}

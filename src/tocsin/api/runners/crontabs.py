@@ -1,7 +1,7 @@
 """The route that converts a crontab for ``tocsin runner adopt``. It stores and logs none of it."""
 
-import asyncio
 from dataclasses import asdict
+from functools import partial
 from typing import Annotated, Any
 
 from fastapi import FastAPI, Request, Response
@@ -15,6 +15,7 @@ from tocsin.api.http.responses import json_response
 from tocsin.api.runners.protocol import MAX_BODY, PREFIX, authenticate_runner
 from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.instant import Millis
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import validate_input
 
 _Variables = Annotated[dict[str, str], Field(max_length=200)]
@@ -36,7 +37,6 @@ class _CrontabIn(TypedDict):
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the route."""
-    one_at_a_time = asyncio.Lock()
 
     @app.post(f"{PREFIX}/crontab", include_in_schema=False)
     @public_route()
@@ -45,8 +45,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         if not runner.allow_schedules:
             raise Forbidden(f"this needs: tocsin runners allow-schedules {runner.name}")
         body = validate_input(_CrontabIn, await read_json(request, MAX_BODY))
-        async with one_at_a_time:
-            lines = await asyncio.to_thread(_convert, body, runner.name, context.now())
+        scope = CallerScope(namespace=runner.namespace)
+        convert = partial(_convert, body, runner.name, context.now())
+        lines = await context.services.workers.offload(scope, convert)
         return json_response({"lines": lines}, headers={"Cache-Control": "no-store"})
 
 

@@ -1,6 +1,5 @@
 """Operations on calendars."""
 
-import asyncio
 from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import dataclass
@@ -30,6 +29,7 @@ from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import require_name, require_object
+from tocsin.services.workers.pool import Offload
 from tocsin.store.port import JobStore
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -57,12 +57,23 @@ class CalendarService(DocumentService[_Store]):
     response_fields = READ_ONLY
 
     def __init__(
-        self, *, store: _Store, now: Callable[[], Millis], new_id: Callable[[], str]
+        self,
+        *,
+        store: _Store,
+        now: Callable[[], Millis],
+        new_id: Callable[[], str],
+        offload: Offload,
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._keeps_holidays = True
         self._checks_users = True
-        self._one_thread = asyncio.Lock()
+        self._offload = offload
+
+    def with_offload(self, offload: Offload) -> Self:
+        """Return a copy that reads files and looks up holidays elsewhere."""
+        service = copy(self)
+        service._offload = offload
+        return service
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
@@ -75,7 +86,7 @@ class CalendarService(DocumentService[_Store]):
         return find_new_warnings(old, calendar_from_json(after.data))
 
     async def rehearse(self, name: str, data: object) -> CalendarChange:
-        """Return what saving a definition would change; raises the errors that saving would."""
+        """Return what saving would change, or raise its errors. This is work for a worker."""
         require_name(name, "name")
         before = next((one for one in await self.list() if one.name == name), None)
         after, imported = await self._read(name, data, before)
@@ -88,17 +99,24 @@ class CalendarService(DocumentService[_Store]):
             for user in users
             if user.kind != JOB and (schedule := user.reference.schedule)
         }
-        async with self._one_thread:
-            rehearsal = await asyncio.to_thread(
-                rehearse_calendar, jobs, others, after.open_days, self._now()
-            )
+        rehearsal = rehearse_calendar(jobs, others, after.open_days, self._now())
         old = None if before is None else calendar_from_json(before.data)
         return CalendarChange(
             before=old, after=after, rehearsal=rehearsal, left_out=imported.left_out
         )
 
-    async def refresh(self, name: str, *, dry_run: bool) -> CalendarChange:
+    async def rehearse_refresh(self, name: str) -> CalendarChange:
+        """Return what ``refresh`` would change. This is work for a worker."""
+        service, before = await self._for_refresh(name)
+        return await service.rehearse(name, self.definition(before))
+
+    async def refresh(self, name: str) -> None:
         """Store the holidays of a calendar's country or market anew, from this node's library."""
+        service, before = await self._for_refresh(name)
+        match = VersionCondition(versions=frozenset({before.version}))
+        await service.put(name, self.definition(before), match=match)
+
+    async def _for_refresh(self, name: str) -> tuple[Self, Document]:
         before = await self.get(name)
         if before.data["holidays"] is None:
             raise Conflict(
@@ -106,13 +124,9 @@ class CalendarService(DocumentService[_Store]):
                 "add dates to `closed`, or import its file again",
                 code="not_supported",
             )
-        service, definition = copy(self), self.definition(before)
+        service = copy(self)
         service._keeps_holidays = False
-        change = await service.rehearse(name, definition)
-        if not dry_run:
-            match = VersionCondition(versions=frozenset({before.version}))
-            await service.put(name, definition, match=match)
-        return change
+        return service, before
 
     def for_plan(self) -> Self:
         """Return a copy that does not check stored schedules, which a file may change too."""
@@ -132,8 +146,7 @@ class CalendarService(DocumentService[_Store]):
         previous = old if self._keeps_holidays else None
         read = partial(read_calendar_and_import, data, now=self._now(), previous=previous)
         if any(map(require_object(data).get, _SLOW_FIELDS)):
-            async with self._one_thread:
-                calendar, imported = await asyncio.to_thread(read)
+            calendar, imported = await self._offload(self._scope, read)
         else:
             calendar, imported = read()
         weekend = calendar.open_days.weekend

@@ -1,7 +1,8 @@
 """An in-memory cache of credential definitions."""
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import partial
 
 from tocsin.domain.credentials.model import Credential, CredentialUse, IdentityGrants
 from tocsin.domain.errors import InvalidInput
@@ -20,9 +21,10 @@ class CredentialCatalog:
         grants: str = "",
         inputs: Mapping[tuple[str, str], str] | None = None,
     ) -> None:
-        self.inputs = inputs or {}
+        self.inputs = dict(inputs or {})
         """The URL of an SQS input that uses a credential, by its namespace and name."""
         self.grants = IdentityGrants(grants)
+        self._grants = grants
         self._store = store
         self._namespaces: dict[str, dict[str, Credential]] = {}
         self._lock = asyncio.Lock()
@@ -32,11 +34,9 @@ class CredentialCatalog:
         self._polled: int | None = None
         self._refreshed: int | None = None
 
-    def for_store(self, store: DocumentStore) -> "CredentialCatalog":
-        """Return an empty catalog with the same settings, for another store."""
-        catalog = CredentialCatalog(store, inputs=self.inputs)
-        catalog.grants = self.grants
-        return catalog
+    def factory(self) -> Callable[[DocumentStore], "CredentialCatalog"]:
+        """Return a picklable function that makes empty catalogs with the same settings."""
+        return partial(CredentialCatalog, grants=self._grants, inputs=self.inputs)
 
     def get(self, namespace: str, name: str) -> Credential | None:
         """Return a credential if it is cached."""

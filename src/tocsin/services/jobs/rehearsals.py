@@ -1,6 +1,5 @@
 """Simulation of job changes over the next year."""
 
-import asyncio
 from collections.abc import Callable, Sequence
 from typing import Annotated, Any, Final, Required
 
@@ -14,7 +13,7 @@ from tocsin.domain.rehearsal import BURST_THRESHOLD, ProposedChange, Rehearsal, 
 from tocsin.domain.rehearsal.local_time import years_after
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import OptionalInstant
-from tocsin.services.common.validation import STRICT, require_object, validate_input
+from tocsin.services.common.validation import MAX_PROBLEMS, STRICT, require_object, validate_input
 from tocsin.services.jobs.dependencies import parent_job_names
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
@@ -55,11 +54,10 @@ class _RehearsalRequest(_RehearsalOptions, total=False):
 
 
 class RehearsalService:
-    """Simulates job changes, one request at a time because each can take seconds of CPU."""
+    """Simulates job changes. That can take seconds of CPU, so it is work for a worker."""
 
     def __init__(self, now: Callable[[], Millis]) -> None:
         self._now = now
-        self._lock = asyncio.Lock()
 
     async def rehearse(
         self, data: object, *, jobs: JobService, timeline: TimelineService
@@ -77,30 +75,17 @@ class RehearsalService:
             )
         changes = await _build_proposed_changes(jobs, items)
         took = await _last_durations(jobs, changes)
-        async with self._lock:
-            other_jobs = await _jobs_on_same_hosts(changes, timeline)
-            other_jobs = await _add_parents(other_jobs, changes, jobs)
-            return await asyncio.to_thread(
-                rehearse,
-                changes,
-                other_jobs,
-                since,
-                until,
-                crowd=crowd or BURST_THRESHOLD,
-                took=took,
-                now=self._now(),
-            )
+        others = await _add_parents(await _jobs_on_same_hosts(changes, timeline), changes, jobs)
+        crowd = crowd or BURST_THRESHOLD
+        return rehearse(changes, others, since, until, crowd=crowd, took=took, now=self._now())
 
     async def rehearse_current(self, timeline: TimelineService) -> tuple[Rehearsal, int]:
         """Simulate a year of the existing jobs; also return how many jobs were left out."""
-        async with self._lock:
-            scheduled, since = await timeline.scheduled_jobs(), self._now()
-            same = [
-                ProposedChange(before=job, after=job)
-                for job, at in scheduled.jobs
-                if at is not None
-            ]
-            found = await asyncio.to_thread(rehearse, same, (), since, years_after(since, 1))
+        scheduled, since = await timeline.scheduled_jobs(), self._now()
+        same = [
+            ProposedChange(before=job, after=job) for job, at in scheduled.jobs if at is not None
+        ]
+        found = rehearse(same, (), since, years_after(since, 1))
         return found, scheduled.total - len(same) if len(same) == len(scheduled.jobs) else 0
 
     def _parse_options(self, data: dict[str, Any]) -> tuple[Millis, Millis, int | None]:
@@ -134,7 +119,7 @@ async def _build_proposed_changes(
         elif isinstance(outcome, Exception):
             raise outcome
     if problems:
-        raise InvalidInput(problems)
+        raise InvalidInput(problems[:MAX_PROBLEMS])
     return [
         ProposedChange(before=existing.get(str(name)), after=outcome.job)
         for name, outcome in zip(names, outcomes, strict=True)

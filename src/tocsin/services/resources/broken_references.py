@@ -6,7 +6,7 @@ from typing import Any
 
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.services.resources.handlers import Handlers
-from tocsin.services.resources.steps import Handler, Resource, Step, StepAction, cooperatively
+from tocsin.services.resources.steps import Handler, Resource, Step, StepAction
 
 MAX_NAMED = 5
 """An error names at most this many resources."""
@@ -70,7 +70,7 @@ async def _remaining(
     async for resource in handler.all():
         if resource.name not in replaced:
             yield resource
-    async for step in cooperatively(own):
+    for step in own:
         if step.is_change and step.after:
             yield step.after
 

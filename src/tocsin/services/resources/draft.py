@@ -210,7 +210,8 @@ class DraftStore:
 
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Find jobs by name, as the draft has written them."""
-        found = await self._store.find_jobs(namespace, names)
+        unwritten = [name for name in names if name not in self._written_jobs]
+        found = await self._store.find_jobs(namespace, unwritten) if unwritten else {}
         found.update((one, self._written_jobs[one]) for one in names if one in self._written_jobs)
         return {name: job for name, job in found.items() if job.status is not JobStatus.DELETED}
 
@@ -401,7 +402,7 @@ class DraftVault(Vault):
     @override
     async def check_source(self, namespace: str, source: SecretSource) -> None:
         if self._with_values:
-            self._values[source] = await self.external.read(namespace, source)
+            self._values[source] = await self._vault.read_source(namespace, source)
 
     @override
     async def ensure_loaded(self, namespace: str, names: Iterable[str]) -> None:

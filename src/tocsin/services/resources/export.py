@@ -11,10 +11,10 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.resources.kinds import JOB, SECRET, plural
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import ResourceServices
+from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.ownership import Ownership
-from tocsin.services.resources.steps import Handler, Step, cooperatively
+from tocsin.services.resources.steps import Handler, Step
 
 
 @dataclass(kw_only=True, slots=True)
@@ -80,7 +80,7 @@ async def _detach_children(
     The children are paused, because they would no longer wait. Each parent's note names them.
     """
     detached: dict[tuple[str, str], list[str]] = defaultdict(list)
-    async for job, definition in cooperatively(children):
+    for job, definition in children:
         spec = job.spec
         lost = [parent for parent in spec.after if (parent.kind, parent.name) in ended]
         if not lost:
@@ -110,7 +110,7 @@ async def keep_ended_parents(steps: Sequence[Step[Any]], handlers: Handlers, now
 
     ``status`` does not pause such a job, so it would start to run without waiting.
     """
-    async for step in cooperatively(steps):
+    for step in steps:
         if not (step.kind == JOB and step.paused and step.before and step.definition):
             continue
         job: Job = step.before.stored

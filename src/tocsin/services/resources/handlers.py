@@ -5,7 +5,7 @@ from typing import Any, TypeAlias
 
 from tocsin.domain.resources.kinds import JOB, KINDS, MONITOR, SECRET, DocumentKind
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import ResourceServices
+from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.configuration_handlers import (
     CalendarHandler,
     ChannelHandler,

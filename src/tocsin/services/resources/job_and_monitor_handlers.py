@@ -1,6 +1,6 @@
 """The handlers for jobs and monitors."""
 
-from collections.abc import AsyncIterator, Collection, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cached_property
@@ -118,6 +118,12 @@ class JobHandler(Handler[Job]):
         warnings = await self._jobs.find_warnings([job for _, job in saved])
         for step, job in saved:
             step.warning = step.warning or warnings.get(job.id)
+
+    @override
+    def saving_order(self, steps: Sequence[Step[Job]]) -> Iterator[Sequence[Step[Job]]]:
+        pending = to_save(steps)
+        groups, cycles = parents_first([definition for _, definition in pending])
+        return ([pending[index][0]] for group in (*groups, cycles) for index in group)
 
     async def _expected_versions(self, steps: Sequence[Step[Job]]) -> dict[str, int]:
         """Return the versions that updates require.
@@ -260,6 +266,13 @@ class MonitorHandler(Handler[MonitorWithState]):
                 if saved.created and step.paused:
                     view = await self._monitors.pause(step.name)
                 step.after = _monitor_resource(view)
+
+    @override
+    def saving_order(
+        self, steps: Sequence[Step[MonitorWithState]]
+    ) -> Iterator[Sequence[Step[MonitorWithState]]]:
+        passes_ids = any(step.takes_ping_id for step in steps)
+        return iter([steps]) if passes_ids else super().saving_order(steps)
 
     async def _release_ping_ids(self, steps: Sequence[Step[MonitorWithState]]) -> set[str]:
         """Give a random ping id to each monitor whose own passes to another; return their names."""

@@ -7,7 +7,7 @@ from typing import Any, Self, TypeAlias, cast
 from tocsin.domain.errors import Conflict
 from tocsin.domain.resources.kinds import plural
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import ResourceServices
+from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Difference, Resource, Step, StepAction
 
@@ -107,12 +107,10 @@ class Ownership:
             return Conflict(message, code="other_owner")
         return None
 
-    async def save(
-        self, services: ResourceServices, scope: CallerScope, steps: Sequence[Step[Any]]
-    ) -> bool:
-        """Record the outcome of the steps; return whether that changed a record."""
+    def find_changes(self, steps: Sequence[Step[Any]]) -> dict[str, object]:
+        """Return the records that the outcome of the steps changes, by owner."""
         if self._owner is None:
-            return False
+            return {}
         listed = {_key(step, step.before) for step in steps if step.before}
         ids = {key[:2]: key[2] for key in self._own if key in listed or key not in self._others}
         taken: set[ResourceKey] = set()
@@ -129,12 +127,11 @@ class Ownership:
         records |= {
             name: keys - taken for name, keys in self._records.items() if name != self._owner
         }
-        changed = {
-            name: keys for name, keys in records.items() if keys != self._records.get(name, set())
+        return {
+            name: {"owns": _by_section(keys)}
+            for name, keys in records.items()
+            if keys != self._records.get(name, set())
         }
-        for name, keys in changed.items():
-            await services.owners.with_scope(scope).put(name, {"owns": _by_section(keys)})
-        return bool(changed)
 
 
 def _key(step: Step[Any], resource: Resource[Any]) -> ResourceKey:

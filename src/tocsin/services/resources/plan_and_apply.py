@@ -6,18 +6,18 @@ from typing import Any
 
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, TocsinError
-from tocsin.domain.instant import Millis
 from tocsin.domain.resources.kinds import KINDS, DocumentKind, plural
-from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import ResourceServices, Services
+from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.broken_references import find_breaking_steps
 from tocsin.services.resources.differences import find_differences
 from tocsin.services.resources.export import keep_ended_parents
 from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.import_sources import find_replacing_steps
 from tocsin.services.resources.ownership import Ownership
+from tocsin.services.resources.saving import delete_resource, save_owner, save_steps
 from tocsin.services.resources.schemas import ApplyIn
-from tocsin.services.resources.steps import Step, StepAction, cooperatively
+from tocsin.services.resources.steps import Step, StepAction
+from tocsin.services.workers.workspace import Workspace
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -32,17 +32,16 @@ class Plan:
 
 
 class Planner:
-    """Plans or applies one file for one caller."""
+    """Plans or applies one file for one caller, in a worker."""
 
-    def __init__(
-        self, services: Services, scope: CallerScope, request: ApplyIn, now: Millis
-    ) -> None:
+    def __init__(self, workspace: Workspace, request: ApplyIn) -> None:
         """Raise ``InvalidInput`` or ``Forbidden`` for options that cannot be used."""
-        self._services = services
-        self._scope = scope
+        self._workspace = workspace
+        self._services = workspace.services
+        self._scope = scope = workspace.scope
         self._request = request
-        self._now = now
-        self._handlers = make_handlers(services, scope)
+        self._now = workspace.now()
+        self._handlers = make_handlers(self._services, scope)
         self._owner = request.get("owner")
         for option in ("prune", "take_over"):
             if request.get(option) and self._owner is None:
@@ -67,16 +66,19 @@ class Planner:
                 for step in changes:
                     if step.takes_ping_id and step.kind == kind:
                         step.error = _ping_id_error()
-            await handler.save([step for step in changes if step.kind == kind])
+            await save_steps(
+                self._workspace, handler, [step for step in changes if step.kind == kind]
+            )
         # A resource that failed may be the renamed version of one to delete.
         failed = any(step.error for step in plan.steps)
         for step in (step for step in changes if step.action is StepAction.DELETE):
             with step.catching():
                 if failed:
                     raise _prune_error()
-                await self._handlers[step.kind].delete(step.name)
+                await self._workspace.save(delete_resource, self._scope, step.kind, step.name)
             failed = step.error is not None  # It may refer to later deletions.
-        await ownership.save(self._services, self._scope, plan.steps)
+        for name, record in ownership.find_changes(plan.steps).items():
+            await self._workspace.save(save_owner, self._scope, name, record)
         return plan
 
     async def _plan(self, ownership: Ownership) -> Plan:
@@ -92,8 +94,8 @@ class Planner:
             wanted, obsolete = [*wanted, *obsolete], []
         writer = self._scope.for_draft()
         while True:
-            steps = [replace(step) async for step in cooperatively(wanted)]
-            draft = self._services.draft(self._scope)
+            steps = [replace(step) for step in wanted]
+            draft = self._workspace.draft(self._scope)
             drafted = make_handlers(draft, writer)
             for kind, handler in drafted.items():
                 await handler.save([step for step in steps if step.kind == kind])
@@ -109,10 +111,13 @@ class Planner:
             if not refusals:
                 break
             _refuse(steps, wanted, refusals)
+        records = ownership.find_changes(steps)
+        for name, record in records.items():
+            await save_owner(draft, writer, name, record)
         return Plan(
             steps=steps,
             obsolete=len(obsolete),
-            changes_owners=await ownership.save(draft, writer, steps),
+            changes_owners=bool(records),
             warnings=await self._find_warnings(steps, draft),
         )
 
@@ -123,13 +128,10 @@ class Planner:
             names = _read_names(f"resources.{plural(kind)}", items)
             if (handler := self._handlers.get(kind)) is None:
                 denied = Forbidden(f"a key that is limited to tags cannot use {plural(kind)}")
-                steps += [
-                    Step(kind=kind, name=name, definition={}, error=denied)
-                    async for name in cooperatively(names)
-                ]
+                steps += [Step(kind=kind, name=name, definition={}, error=denied) for name in names]
                 continue
             stored, read_only = await handler.find(names), handler.read_only
-            async for name, item in cooperatively(zip(names, items, strict=True)):
+            for name, item in zip(names, items, strict=True):
                 fields = {field: value for field, value in item.items() if field not in read_only}
                 paused = item.get("status") == "paused"
                 steps.append(
@@ -149,7 +151,7 @@ class Planner:
         """Describe the drafted steps, and return those that must be refused after all."""
         refusals: dict[Step[Any], TocsinError] = {}
         take_over = self._request.get("take_over", False)
-        async for step in cooperatively(steps):
+        for step in steps:
             self._describe(step)
             if error := ownership.check(step, take_over=take_over):
                 refusals[step] = error
@@ -187,7 +189,7 @@ class Planner:
         message = "somebody changed it, or a related resource, after the plan; plan again"
         return {
             step: Conflict(message, code="version_mismatch")
-            async for step in cooperatively(steps)
+            for step in steps
             if step.is_change
             and versions.get(f"{step.kind}/{step.name}")
             != (step.before.version if step.before else 0)
@@ -243,7 +245,7 @@ def _refuse(
 
 async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> None:
     """Make the deletions in the draft, and mark every step with an error as refused."""
-    async for step in cooperatively(steps):
+    for step in steps:
         if step.action is StepAction.DELETE and not step.error:
             with step.catching():
                 await drafted[step.kind].delete(step.name)

@@ -20,7 +20,7 @@ from tocsin.domain.resources.kinds import KINDS
 from tocsin.domain.resources.references import Reference
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.container import ResourceServices
+from tocsin.services.resource_services import ResourceServices
 
 T = TypeVar("T")
 
@@ -137,6 +137,10 @@ class Handler(ABC, Generic[T]):
     @abstractmethod
     async def save(self, steps: Sequence[Step[T]]) -> None:
         """Write each step that has a definition and no error; set its ``after`` or ``error``."""
+
+    def saving_order(self, steps: Sequence[Step[T]]) -> Iterator[Sequence[Step[T]]]:
+        """Yield planned steps in an order in which each group can be saved by itself."""
+        return ([step] for step in steps if step.definition is not None)
 
     @abstractmethod
     async def delete(self, name: str) -> None:

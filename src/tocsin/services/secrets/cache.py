@@ -1,7 +1,7 @@
 """An in-memory cache of the decrypted secrets of all namespaces."""
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
@@ -9,10 +9,10 @@ import structlog
 
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError
 from tocsin.domain.instant import Millis
-from tocsin.domain.secrets.external_sources import SecretSource
+from tocsin.domain.secrets.external_sources import SecretSource, SourceRule
 from tocsin.domain.secrets.references import SIGNING_FIELD, SIGNING_PREFIX, UsesSecrets
 from tocsin.services.common.validation import add_problem
-from tocsin.services.secrets.external import ExternalSecrets
+from tocsin.services.secrets.external import ExternalSecret, ExternalSecrets, SecretKey
 from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
 from tocsin.store.port import SecretStore, StoredSecret
 from tocsin.store.port.maintenance import PendingWork
@@ -30,6 +30,17 @@ class DecryptedSecret:
     previous: str | None
     """The previous value, during the overlap."""
     previous_until: Millis
+
+
+@dataclass(frozen=True, kw_only=True, slots=True, repr=False)
+class VaultContent:
+    """The secrets of one namespace, for a worker."""
+
+    decrypted: dict[SecretKey, DecryptedSecret]
+    undecryptable: frozenset[SecretKey]
+    external: dict[SecretKey, ExternalSecret]
+    rules: Sequence[SourceRule]
+    changes: int
 
 
 def encryption_context(namespace: str, name: str) -> str:
@@ -96,7 +107,23 @@ class Vault:
 
     async def check_source(self, namespace: str, source: SecretSource) -> None:
         """Raise ``SourceError`` unless the namespace can read a secret from a source."""
-        await self.external.read(namespace, source)
+        await self.read_source(namespace, source)
+
+    async def read_source(self, namespace: str, source: SecretSource) -> str:
+        """Return the value at a source; raises ``SourceError``."""
+        return await self.external.read(namespace, source)
+
+    def content(self, namespace: str) -> VaultContent:
+        """Return what is cached of a namespace's secrets."""
+        return VaultContent(
+            decrypted={key: value for key, value in self._decrypted.items() if key[0] == namespace},
+            undecryptable=frozenset(key for key in self.undecryptable if key[0] == namespace),
+            external={
+                key: value for key, value in self.external.secrets.items() if key[0] == namespace
+            },
+            rules=self.external.rules,
+            changes=self.changes,
+        )
 
     async def ensure_loaded(self, namespace: str, names: Iterable[str]) -> None:
         """Raise ``SecretUnavailable`` if one of the named secrets is external and has no value."""

@@ -28,6 +28,11 @@ class Cipher:
     def __init__(self, keys: Sequence[bytes]) -> None:
         self._ciphers = {_fingerprint(key): AESGCM(key) for key in keys}
         self._first = _fingerprint(keys[0])
+        self._keys = keys
+
+    def __reduce__(self) -> tuple[object, ...]:
+        """Pickle the keys, for a worker that compares the credentials of channels."""
+        return Cipher, (self._keys,)
 
     def encrypt(self, text: str, name: str) -> str:
         """Encrypt a string, binding it to ``name`` as associated data."""

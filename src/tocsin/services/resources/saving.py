@@ -1,0 +1,60 @@
+"""The changes of an applied file, which the worker has the node make in small parts."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any
+
+import orjson
+
+from tocsin.services.common.scope import CallerScope
+from tocsin.services.resource_services import ResourceServices
+from tocsin.services.resources.handlers import make_handlers
+from tocsin.services.resources.steps import Handler, Step
+from tocsin.services.workers.workspace import Workspace
+
+PART_STEPS = 250
+PART_BYTES = 131_072
+"""With ``PART_STEPS``, keeps a transaction so short that pings and results hardly wait for it."""
+
+
+async def save_steps(
+    workspace: Workspace, handler: Handler[Any], steps: Sequence[Step[Any]]
+) -> None:
+    """Like ``handler.save``, on the node."""
+    for part in _divide(handler.saving_order(steps)):
+        saved = await workspace.save(_save_part, workspace.scope, part)
+        for step, result in zip(part, saved, strict=True):
+            step.after, step.error, step.warning = result.after, result.error, result.warning
+
+
+def _divide(units: Iterator[Sequence[Step[Any]]]) -> Iterator[list[Step[Any]]]:
+    part: list[Step[Any]] = []
+    size = 0
+    for unit in units:
+        part += unit
+        size += sum(len(orjson.dumps(step.definition)) for step in unit)
+        if len(part) >= PART_STEPS or size >= PART_BYTES:
+            yield part
+            part, size = [], 0
+    if part:
+        yield part
+
+
+async def _save_part(
+    services: ResourceServices, scope: CallerScope, steps: list[Step[Any]]
+) -> list[Step[Any]]:
+    await make_handlers(services, scope)[steps[0].kind].save(steps)
+    return steps
+
+
+async def delete_resource(
+    services: ResourceServices, scope: CallerScope, kind: str, name: str
+) -> None:
+    """Delete a resource of any kind."""
+    await make_handlers(services, scope)[kind].delete(name)
+
+
+async def save_owner(
+    services: ResourceServices, scope: CallerScope, name: str, record: object
+) -> None:
+    """Record which resources an owner has."""
+    await services.owners.with_scope(scope).put(name, record)

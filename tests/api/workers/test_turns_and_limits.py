@@ -1,0 +1,147 @@
+"""Heavy requests run in workers, which take turns and have limits."""
+
+import asyncio
+import itertools
+
+import orjson
+import pytest
+
+from tests.api.harness import JOBS, serving
+from tests.api.resources.plans import API, job, send
+from tests.support.workers import AMPLE
+from tocsin.domain.access.audit import Actor
+from tocsin.domain.errors import CapacityExceeded
+from tocsin.services.common.scope import CallerScope
+from tocsin.services.resources.configuration_handlers import PoolHandler
+from tocsin.services.workers import pool
+from tocsin.services.workers.pool import WorkerLimits, WorkerPool
+
+FILE = orjson.dumps({"resources": {"jobs": [job("a")]}})
+
+
+class Upload:
+    """An apply that keeps its turn, because the rest of its body is held back."""
+
+    def __init__(self, client, headers=None):
+        self.has_turn, self._finish = asyncio.Event(), asyncio.Event()
+        self.response = asyncio.create_task(
+            client.post(f"{API}/apply", content=self._body(), headers=headers)
+        )
+
+    async def _body(self):
+        yield FILE[:1]
+        self.has_turn.set()
+        await self._finish.wait()
+        yield FILE[1:]
+
+    async def finish(self):
+        self._finish.set()
+        return await self.response
+
+
+def namespace(name):
+    return {"Tocsin-Namespace": name}
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "body"),
+    [
+        ("POST", "plan", {"resources": {}}),
+        ("POST", "apply", {"resources": {}}),
+        ("GET", "export", None),
+        ("POST", "jobs:compare", {"jobs": [job("a")]}),
+        ("POST", "jobs:rehearse", {"jobs": [job("a")]}),
+        ("GET", "timeline/year", None),
+        ("POST", "calendars/a/rehearse", {}),
+        ("POST", "calendars/a/refresh", None),
+        ("PUT", "calendars/a", {"import_text": "2027-01-04"}),
+        ("POST", "calendars", {"name": "a", "country": "DE"}),
+    ],
+)
+async def test_heavy_work_needs_a_worker(store, monkeypatch, method, path, body):
+    monkeypatch.setattr("tocsin.services.workers.process._find_python", lambda: "/missing/python")
+    async with serving(store, workers=WorkerPool(AMPLE)) as api:
+        response = await api.ask(method, f"{API}/{path}", json=body, status=503)
+        assert "worker process could not be started" in response.json()["detail"]
+        await api.ask("PUT", f"{API}/calendars/b", json={"closed": ["2027-01-04"]}, status=201)
+
+
+async def test_a_namespace_with_many_requests_does_not_make_another_wait(api):
+    uploads = [Upload(api.client, namespace("busy")) for _ in range(3)]
+    await uploads[0].has_turn.wait()
+    await api.ask("POST", f"{API}/apply", content=FILE, headers=namespace("other"))
+    assert [upload.has_turn.is_set() for upload in uploads] == [True, False, False]
+    assert [(await upload.finish()).status_code for upload in uploads] == [200] * 3
+
+
+async def test_namespaces_and_their_callers_take_turns(monkeypatch):
+    monkeypatch.setattr(pool, "MAX_WORKERS", 1)
+    workers, order = WorkerPool(AMPLE), []
+
+    async def work(caller):
+        actor = Actor(type="key", id=caller, name=caller)
+        async with workers.turn(CallerScope(namespace=caller[0], actor=actor)):
+            order.append(caller)
+            await asyncio.sleep(0)
+
+    await asyncio.gather(*map(work, ["a1", "a1", "a1", "a2", "b1", "b1", "c1"]))
+    workers.close()
+    assert order == ["a1", "b1", "c1", "a2", "b1", "a1", "a1"]
+
+
+async def test_endless_work_is_stopped_at_the_time_limit():
+    workers = WorkerPool(WorkerLimits(memory=AMPLE.memory, timeout=50))
+    with pytest.raises(CapacityExceeded, match=r"longer than 50ms.*TOCSIN_WORKER_TIMEOUT"):
+        async with workers.turn(CallerScope()) as turn:
+            await turn.call(sum, itertools.repeat(0))
+    assert turn.process.has_ended
+
+
+async def test_a_killed_worker_fails_its_request_only(api):
+    upload = Upload(api.client)
+    await upload.has_turn.wait()
+    (turn,) = api.context.services.workers._turns
+    turn.process._process.kill()
+    response = await upload.finish()
+    assert (response.status_code, response.json()["code"]) == (503, "worker_failed")
+    assert response.json()["detail"] == (
+        "the node's worker process was ended by signal 9; try again (nothing was changed)"
+    )
+    assert [
+        step["result"] for step in (await send(api.client, "apply", jobs=[job("a")]))["steps"]
+    ] == ["created"]
+
+
+async def test_an_apply_that_is_cut_off_says_so_and_can_be_repeated(api, monkeypatch):
+    save = PoolHandler.save
+
+    async def save_then_kill(*arguments):
+        await save(*arguments)
+        api.context.services.workers._turns[0].process._process.kill()
+
+    file = {"pools": [{"name": "a", "concurrency": 1}], "jobs": [job("a")]}
+    with monkeypatch.context() as patch:
+        patch.setattr(PoolHandler, "save", save_then_kill)
+        assert (
+            "a part was applied" in (await send(api.client, "apply", status=503, **file))["detail"]
+        )
+    done = await send(api.client, "apply", **file)
+    assert [step["action"] for step in done["steps"]] == ["keep", "create"]
+
+
+async def test_a_plan_lists_a_thousand_errors_and_counts_the_others(api):
+    unknown = {f"field{number}": 1 for number in range(20)}
+    jobs = [job(f"bad-{number}", **unknown) for number in range(1_200)]
+    plan = await send(api.client, "plan", jobs=[*jobs, job("good")])
+    *refused, good = plan["steps"]
+    assert (len(refused), good["action"], plan["omitted"]) == (1_000, "create", 200)
+    assert "200 more steps have errors, and are not listed" in plan["warnings"]
+    assert sum(len(step["error"]["errors"]) for step in refused) < 2_000
+
+
+@pytest.mark.parametrize(("method", "route"), [("PUT", "batch"), ("POST", "compare")])
+async def test_a_batch_lists_only_the_first_error_of_later_jobs(api, method, route):
+    unknown = {f"field{number}": 1 for number in range(50)}
+    jobs = [job(f"bad-{number}", **unknown) for number in range(22)]
+    items = (await api.ask(method, f"{JOBS}:{route}", json={"jobs": jobs})).json()["items"]
+    assert [len(item["problem"]["errors"]) for item in items] == [50] * 20 + [1] * 2

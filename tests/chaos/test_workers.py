@@ -1,0 +1,93 @@
+"""A node's workers as real processes: their memory, and their end."""
+
+import os
+import signal
+import subprocess
+import sys
+
+import orjson
+import pytest
+
+from tests.support.process import Tocsin, clean_environment, wait_until
+from tests.support.scale import sampled
+from tests.support.workers import find_workers, is_worker
+
+pytestmark = pytest.mark.needs("linux")
+
+MIB = 1_048_576
+JOB = {"schedule": {"cron": "0 0 1 1 *"}, "target": {"url": "https://example.com/hook"}}
+
+PROGRAM = """
+import tocsin
+
+print("started", flush=True)
+with tocsin.Node(database="sqlite:///app.db") as node:
+    print(node.sync_client.request("POST", "/plan", {"resources": {"monitors": [{"name": "a"}]}}))
+"""
+
+
+@pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGTERM])
+def test_a_worker_starts_when_it_is_needed_and_ends_with_its_node(node, ending):
+    server = node(env={"OTEL_PROPAGATORS": "not-installed"}).start()
+    server.post("/jobs", JOB)
+    assert find_workers(server.pid) == []
+    server.get("/export")
+    (worker,) = find_workers(server.pid)
+    os.kill(worker, signal.SIGSTOP)  # Like a busy one, it does not read its socket.
+    server.send(ending)
+    wait_until(lambda: not is_worker(worker), "the worker has ended")
+
+
+def test_a_worker_does_not_run_the_program_that_embeds_the_node(tmp_path):
+    (tmp_path / "program.py").write_text(PROGRAM)
+    done = subprocess.run(
+        [sys.executable, "program.py"],
+        cwd=tmp_path,
+        env=clean_environment(),
+        capture_output=True,
+        text=True,
+        check=True,
+    )
+    assert done.stdout.count("started") == 1
+    assert "'action': 'create'" in done.stdout
+
+
+def file_of(count, job=JOB):
+    jobs = [{"name": f"job-{number}", **job} for number in range(count)]
+    return orjson.dumps({"resources": {"jobs": jobs}})
+
+
+def empty_entries(size, prefix=b'{"resources":{"jobs":[%b]}}'):
+    return prefix % (b"{}," * (size // 3) + b"{}")
+
+
+@pytest.fixture(scope="module", params=sampled([320, 1_024], 320))
+def limited(request, tmp_path_factory):
+    """A node, and its memory limit in MiB."""
+    env = {"TOCSIN_MEMORY_LIMIT": f"{request.param}MiB"}
+    server = Tocsin(tmp_path_factory.mktemp("limited"), env=env).start()
+    yield server, request.param
+    server.close()
+
+
+def test_what_does_not_fit_is_refused_and_what_fits_is_applied(limited):
+    server, limit = limited
+    full = limit == 1_024
+    for body in (
+        file_of(500_000 if full else 150_000),
+        empty_entries(30 * MIB if full else 10 * MIB),
+    ):
+        response = server.client.post("/api/v1/apply", content=body, timeout=600)
+        assert response.status_code == 507, response.text[:500]
+        detail = response.json()["detail"]
+        assert f"needs more memory than the node has free (its limit is {limit:,} MiB)" in detail
+        assert "file sets" in detail
+        assert "TOCSIN_MEMORY_LIMIT" in detail
+        assert "nothing was changed" in detail
+    assert server.get("/jobs")["items"] == []
+    invalid = file_of(200_000 if full else 2_000, {})
+    response = server.client.post("/api/v1/plan", content=invalid, timeout=600)
+    assert (response.status_code, len(response.json()["steps"])) == (200, 1_000)
+    count = 100_000 if full else 1_000
+    response = server.client.post("/api/v1/apply", content=file_of(count), timeout=600)
+    assert [step["result"] for step in response.json()["steps"]] == ["created"] * count
