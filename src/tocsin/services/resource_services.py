@@ -114,7 +114,11 @@ class ResourceFactory:
         return ResourceServices(
             jobs=jobs,
             monitors=MonitorService(
-                store=store, now=now, new_id=new_id, max_monitors=options.max_monitors
+                store=store,
+                now=now,
+                new_id=new_id,
+                max_monitors=options.max_monitors,
+                limits=jobs.namespace_limits,
             ),
             secrets=secrets,
             credentials=CredentialService(
@@ -125,7 +129,13 @@ class ResourceFactory:
                 catalog=catalog,
                 check_host=options.defaults.check_host,
             ),
-            calendars=CalendarService(store=store, now=now, new_id=new_id, offload=self.offload),
+            calendars=CalendarService(
+                store=store,
+                now=now,
+                new_id=new_id,
+                offload=self.offload,
+                limits=jobs.namespace_limits,
+            ),
             pools=PoolService(store=store, bus=bus, now=now, new_id=new_id),
             limits=LimitService(store=store, now=now, new_id=new_id, cache=jobs.namespace_limits),
             channels=ChannelService(

@@ -1,6 +1,6 @@
 """Which periods of a range a backfill runs, for its job and for those downstream."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from tocsin.domain.backfills.model import MAX_PERIODS
@@ -73,7 +73,9 @@ def select_periods(
     )
 
 
-def select_downstream(reader: PeriodReader, root: Selection, *, repeat: bool) -> list[Selection]:
+def select_downstream(
+    reader: PeriodReader, root: Selection, *, repeat: bool, can_see: Callable[[Job], bool]
+) -> list[Selection]:
     """Select each descendant's own undone periods within a backfill's range, parents first.
 
     With ``repeat``, that includes all whose parents run again. A period in progress is included,
@@ -89,7 +91,7 @@ def select_downstream(reader: PeriodReader, root: Selection, *, repeat: bool) ->
             _list_spans(job, parent, [one.key.time for one in parent.wanted]) for parent in parents
         ]
         whole = [_list_spans(job, parent, parent.scheduled) for parent in parents]
-        times = _list_times(reader, job, whole, rerun)
+        times = _list_times(reader, job, whole, rerun, named=can_see(job))
         wanted = [
             period
             for period in reader.load_periods(job, list(map(PeriodKey, times))).values()
@@ -119,7 +121,7 @@ def _list_spans(job: Job, parent: Selection, times: Sequence[Millis]) -> list[Sp
 
 
 def _list_times(
-    reader: PeriodReader, job: Job, *choices: Sequence[Sequence[Span]]
+    reader: PeriodReader, job: Job, *choices: Sequence[Sequence[Span]], named: bool
 ) -> Sequence[Millis]:
     """List a job's planned times within the first choice of spans that has few enough."""
     schedule, count = job.spec.schedule, 0
@@ -131,9 +133,8 @@ def _list_times(
         if (count := schedule.count(since, until) if since < until else 0) <= MAX_PERIODS:
             times = schedule.between(since, until) if count else []
             return [time for time in times if any(is_within(own, time) for own in spans)]
-    raise InvalidInput.of(
-        "downstream", f"for job {job.name!r}, {_describe_excess(count)}", "too_large"
-    )
+    subject = f"job {job.name!r}" if named else "another job"
+    raise InvalidInput.of("downstream", f"for {subject}, {_describe_excess(count)}", "too_large")
 
 
 def _describe_excess(count: int) -> str:

@@ -1,8 +1,9 @@
 """What follows from the links between jobs: inherited schedules, and cycles."""
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from graphlib import CycleError, TopologicalSorter
+from typing import NamedTuple
 
 from msgspec.structs import replace
 
@@ -18,6 +19,47 @@ from tocsin.domain.schedule.pinned_runs import keep_pins
 
 MAX_NAMED = 5
 """An error names at most this many jobs."""
+
+
+class Follower(NamedTuple):
+    """A job with its link to one parent."""
+
+    job: Job
+    parent_id: str
+    position: int
+    """That of the parent in the job's ``after``."""
+
+    @property
+    def inherits(self) -> bool:
+        """Whether the job takes its schedule from this parent."""
+        return self.position == 0 and self.job.spec.inherits_schedule
+
+
+def affects_children(before: Job | Monitor, after: Job | Monitor) -> bool:
+    """Whether an edit changes what children copy from their parent."""
+    return (before.name, before.spec.schedule) != (after.name, after.spec.schedule)
+
+
+def trace_edit(parent: Job | Monitor, followers: Iterable[Follower]) -> Iterator[tuple[Job, Job]]:
+    """Yield each job that an edited parent changes, before and after; parents must come first."""
+    edited: dict[str, Job | Monitor] = {parent.id: parent}
+    for job, parent_id, position in followers:
+        if parent_id in edited:
+            parents: list[Job | Monitor | None] = [None] * len(job.spec.after)
+            parents[position] = edited[parent_id]
+            if (spec := follow_parents(job.spec, parents)) != job.spec:
+                edited[job.id] = changed = replace(job, spec=spec)
+                yield job, changed
+
+
+def trace_success(parent: Job, followers: Iterable[Follower]) -> Iterator[Job]:
+    """Yield the jobs that an unscheduled parent's success starts; parents must come first."""
+    started = {parent.id}
+    for follower in followers:
+        job = follower.job
+        if follower.inherits and follower.parent_id in started and job.status is JobStatus.ACTIVE:
+            started.add(job.id)
+            yield job
 
 
 def follow_parents(spec: JobSpec, parents: Sequence[Job | Monitor | None]) -> JobSpec:

@@ -1,6 +1,6 @@
 """Previewing, starting, listing and cancelling backfills and repairs."""
 
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.model import Backfill, end_if_done
 from tocsin.domain.backfills.pacing import STALL_AFTER
 from tocsin.domain.backfills.repair import RepairPlan, plan_repair
@@ -33,13 +34,18 @@ from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import accepts_params
 from tocsin.services.executions.service import ExecutionService
+from tocsin.services.jobs.indirect_changes import (
+    IndirectChanges,
+    IndirectChangeStore,
+    require_reach,
+)
 from tocsin.services.jobs.parameters import read_values
-from tocsin.store.port import AuditStore, BackfillStore, JobStore, JobView, NodeReader, PeriodStore
+from tocsin.store.port import BackfillStore, JobView, NodeReader, PeriodStore
 
 MAX_LISTED = 20
 
 
-class _Store(AuditStore, BackfillStore, JobStore, NodeReader, PeriodStore, Protocol): ...
+class _Store(BackfillStore, IndirectChangeStore, NodeReader, PeriodStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -109,6 +115,8 @@ class BackfillService(AuditedService[_Store]):
         (await UpgradeGuard.load(self._store, now)).require([BACKFILL])
         params = _read_params(job, fields)
         variant, repeat = params_variant(job.spec, params), bool(fields.get("all"))
+        if variant and not self._scope.grant.allows(Action.TRIGGER):
+            raise Forbidden("choosing params needs the permission trigger as well as retry")
         own, *downstream = self._build(selections, now, repeat=repeat or bool(variant))
         backfill = replace(
             own,
@@ -128,7 +136,9 @@ class BackfillService(AuditedService[_Store]):
             **({"params": mask_sensitive(backfill.params)} if backfill.params else {}),
         }
         entry = self._new_audit_entry("job.backfill", _audit_subject(job), after=details)
-        stored = await self._add([backfill, *downstream], selections, keyed, [entry])
+        followers = [selection.job for selection in selections[1:]]
+        audit = [entry, *IndirectChanges.of(self).review_action(entry.action, followers, job)]
+        stored = await self._add([backfill, *downstream], selections, keyed, audit)
         return RequestedBackfill(
             view=await self._add_children(stored[0]),
             replayed=stored[0].id != backfill.id,
@@ -181,13 +191,22 @@ class BackfillService(AuditedService[_Store]):
         """
         job = (await self._get_job(ref)).job
         entry = self._new_audit_entry("job.cancel_backfill", _audit_subject(job))
-        found, ended = await self._store.cancel_backfills(job.id, now=self._now(), audit=[entry])
+        followers = await self._list_running_followers(job)
+        audit = [entry, *IndirectChanges.of(self).review_action(entry.action, followers, job)]
+        found, ended = await self._store.cancel_backfills(job.id, now=self._now(), audit=audit)
         if ended:
             self._bus.publish(ExecutionsChanged(executions=ended))
         for one in found or await self._store.list_backfills(job.id, 1):
             if one.dismissed:
                 return await self._add_children(one)
         raise Conflict(f"job {job.name!r} has no running backfill", code="no_backfill")
+
+    async def _list_running_followers(self, job: Job) -> list[Job]:
+        """List the jobs whose backfills end when the running one of a job is cancelled."""
+        newest = await self._store.list_backfills(job.id, 1)
+        ids = [key for backfill in newest if backfill.running for key in backfill.downstream_ids]
+        running = [child.job_id for child in await self._store.get_backfills(ids) if child.running]
+        return list((await self._store.get_jobs(running)).values())
 
     async def _get_job(self, ref: str) -> JobView:
         return await self._executions.with_scope(self._scope).get_job(ref)
@@ -230,10 +249,11 @@ class BackfillService(AuditedService[_Store]):
         return [(job, backfill) for job, backfill in pairs if job and self._scope.can_see(job)]
 
     async def _add_children(self, backfill: Backfill) -> BackfillView:
-        if not backfill.downstream_ids:
-            return BackfillView(backfill=backfill)
-        children = await self._store.get_backfills(backfill.downstream_ids)
-        return BackfillView(backfill=backfill, children=await self._with_jobs(children))
+        ids = backfill.downstream_ids
+        children = await self._with_jobs(await self._store.get_backfills(ids)) if ids else []
+        if not self._scope.sees_all_jobs:
+            backfill = replace(backfill, downstream=tuple(job.name for job, _ in children))
+        return BackfillView(backfill=backfill, children=children)
 
     async def _replay_repair(self, backfills: Sequence[Backfill]) -> RequestedRepair:
         pairs = await self._with_jobs(backfills)
@@ -304,10 +324,12 @@ class BackfillService(AuditedService[_Store]):
             own = select_periods(reader, job, scheduled, variant=variant, repeat=repeat)
             if not fields.get("downstream"):
                 return [own]
-            return [own, *select_downstream(reader, own, repeat=repeat or bool(variant))]
+            again, can_see = repeat or bool(variant), self._scope.can_see
+            return [own, *select_downstream(reader, own, repeat=again, can_see=can_see)]
 
         selections = await self._store.read_periods(select, now=now)
-        self._require_visible(selection.job for selection in selections)
+        for selection in selections:
+            require_reach(self._scope, selection.job)
         return selections
 
     async def _plan_repair(self, job: Job, data: object) -> RepairPlan:
@@ -319,12 +341,9 @@ class BackfillService(AuditedService[_Store]):
         plan = await self._store.read_periods(
             lambda reader: plan_repair(reader, job, first, last, accepts_params), now=now
         )
-        self._require_visible(item.job for items in (plan.steps, plan.leftovers) for item in items)
+        for affected in (item.job for items in (plan.steps, plan.leftovers) for item in items):
+            require_reach(self._scope, affected)
         return plan
-
-    def _require_visible(self, jobs: Iterable[Job]) -> None:
-        if not all(map(self._scope.can_see, jobs)):
-            raise Forbidden("a job in this chain has none of the tags that this key is limited to")
 
 
 def _list_followers(leader: Selection, selections: Sequence[Selection]) -> list[Job]:

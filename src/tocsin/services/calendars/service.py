@@ -8,6 +8,7 @@ from typing import Any, Protocol, Self
 
 from typing_extensions import override
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.calendars.binding import outlasts_dates
 from tocsin.domain.calendars.imports import ImportedDates
 from tocsin.domain.calendars.model import (
@@ -29,14 +30,15 @@ from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import require_name, require_object
+from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
+from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.workers.pool import Offload
-from tocsin.store.port import JobStore
 from tocsin.store.port.documents import Document, DocumentKind
 
 _SLOW_FIELDS = ("country", "market", "import_text")
 
 
-class _Store(ConfigurationStore, JobStore, Protocol): ...
+class _Store(ConfigurationStore, IndirectChangeStore, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -63,8 +65,10 @@ class CalendarService(DocumentService[_Store]):
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         offload: Offload,
+        limits: LimitCache,
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
+        self._limits = limits
         self._keeps_holidays = True
         self._checks_users = True
         self._offload = offload
@@ -79,6 +83,13 @@ class CalendarService(DocumentService[_Store]):
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
         calendar, _ = await self._read(name, data, before)
         return DocumentContent(data=calendar_to_json(calendar))
+
+    @override
+    async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:
+        if before.data["open_days"] == after.data["open_days"]:
+            return ()
+        days = calendar_from_json(after.data).open_days
+        return await IndirectChanges.of(self).review_days(after.name, days, self._limits)
 
     @override
     def find_warnings(self, before: Document | None, after: Document) -> Sequence[str]:

@@ -153,15 +153,20 @@ class DocumentService(AuditedService[StoreT_co], ABC):
                 await self._after_save()
                 return before, False
             action = "create" if before is None else "update"
+            indirect = () if before is None else await self._review_users(before, after)
             stored = await self._store.put_document(
                 after,
                 if_version=None if before is None else before.version,
-                audit=[self._audit_entry(action, before, after)],
+                audit=[self._audit_entry(action, before, after), *indirect],
             )
             if stored:
                 await self._after_save()
                 return after, before is None
         raise Conflict(f"{name!r} is being edited concurrently; try again")
+
+    async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:  # noqa: ARG002
+        """Check what an update changes in other resources, and return their audit entries."""
+        return ()
 
     async def _after_save(self) -> None:
         """Do nothing by default. Subclasses override this to act after each save request."""

@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 
 from tocsin.domain.claims.misfire_and_overlap import LiveCounts, queue_on_overlap
 from tocsin.domain.dependencies.graph import find_depths
-from tocsin.domain.errors import Conflict, NotFound
+from tocsin.domain.errors import Conflict, Forbidden, NotFound
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
@@ -186,8 +186,8 @@ class RetryScheduler(ScopedService):
             slot = RetryTiming(fire_time=fire_time, due=due)
             try:
                 one = await executions.retry_period(period, named=named, keyed=keyed, slot=slot)
-            except (NotFound, Conflict):
-                continue  # Its job was deleted or cancelled meanwhile.
+            except (NotFound, Conflict, Forbidden):
+                continue  # Its job was deleted or cancelled meanwhile, or starts a hidden one.
             keyed = None
             added.append(one)
             if one.execution.live and not one.replayed:

@@ -46,17 +46,16 @@ from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import describe_trigger, manual_execution, retry_context
 from tocsin.services.executions.trigger_times import read_past_time
+from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.parameters import read_values
 from tocsin.services.jobs.schemas import TriggerIn
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.services.jobs.targets.http import check_json_body
 from tocsin.store.port import (
-    AuditStore,
     DeferredStore,
     ExecutionQuery,
     ExecutionStore,
     IdempotentRequest,
-    JobStore,
     JobView,
     NodeReader,
     Page,
@@ -74,10 +73,9 @@ OUTPUT_PAGE = 32
 
 
 class _Store(
-    AuditStore,
     DeferredStore,
     ExecutionStore,
-    JobStore,
+    IndirectChangeStore,
     NodeReader,
     PeriodStore,
     PoolStore,
@@ -258,7 +256,7 @@ class ExecutionService(AuditedService[_Store]):
             warnings = await self._store.read_periods(
                 lambda reader: warn_of_trigger(reader, job, execution), now=now
             )
-        stored = await self._store_execution(execution, keyed, now, entry, named)
+        stored = await self._store_execution(job, execution, keyed, now, entry, period=named)
         return stored if stored.replayed else replace(stored, warnings=warnings)
 
     async def find_repeats(
@@ -322,7 +320,7 @@ class ExecutionService(AuditedService[_Store]):
         entry = self._audit_entry(
             "execution.retry", before, {"state": before.state}, {"execution": execution.id}
         )
-        return await self._store_execution(execution, keyed, now, entry, check)
+        return await self._store_execution(job, execution, keyed, now, entry, period=check)
 
     async def cancel(self, ref: str, *, force: bool = False) -> Execution:
         """Cancel an execution; idempotent.
@@ -363,17 +361,20 @@ class ExecutionService(AuditedService[_Store]):
 
     async def _store_execution(
         self,
+        job: Job,
         execution: Execution,
         keyed: IdempotencyKey | None,
         now: Millis,
         entry: AuditEntry,
+        *,
         period: NamedPeriod | None,
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
         admit = partial(_admit, execution)
+        audit = [entry, *await IndirectChanges.of(self).review_run(job)]
         try:
             added = await self._store.add_execution(
-                execution, admit=admit, now=now, period=period, request=request, audit=[entry]
+                execution, admit=admit, now=now, period=period, request=request, audit=audit
             )
         except Conflict as error:
             if error.code == "wrong_status":

@@ -26,13 +26,12 @@ from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.executions.manual_runs import describe_trigger, manual_execution
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.deliveries import Delivery
+from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.parameters import read_values
 from tocsin.store.port import (
-    AuditStore,
     ExecutionStore,
     HookStore,
     IdempotentRequest,
-    JobStore,
     NodeReader,
 )
 
@@ -50,7 +49,7 @@ class Receipt:
     repeated: bool = False
 
 
-class _Store(AuditStore, ExecutionStore, HookStore, JobStore, NodeReader, Protocol): ...
+class _Store(ExecutionStore, HookStore, IndirectChangeStore, NodeReader, Protocol): ...
 
 
 class HookService(AuditedService[_Store]):
@@ -82,6 +81,7 @@ class HookService(AuditedService[_Store]):
             raise Forbidden(
                 "creating a trigger URL needs the permission trigger, which it passes on"
             )
+        await IndirectChanges.of(self).review_run(job)
         (await UpgradeGuard.load(self._store, now)).require([HOOK])
         token = new_token()
         hook = Hook(job_id=job.id, token_hash=hash_text(token), created_at=now)
@@ -112,14 +112,14 @@ class HookService(AuditedService[_Store]):
         actor = Actor(type="hook", id=job.id, name="trigger URL")
         caller = self.with_scope(CallerScope(namespace=job.namespace, actor=actor, address=address))
         due = manual_execution(job, TriggerKind.MANUAL, "", now, None, params=params)
-        salt = self._new_id()
+        salt, indirect = self._new_id(), await IndirectChanges.of(caller).review_run(job)
 
         def build(
             fire_time: Millis,
         ) -> tuple[Execution, IdempotentRequest | None, list[AuditEntry]]:
             run = replace(due, id=execution_id(job.id, fire_time, salt), fire_time=fire_time)
             entry = caller._audit_entry("job.trigger", job, describe_trigger(run))
-            return run, _remember(delivery, run), [entry]
+            return run, _remember(delivery, run), [entry, *indirect]
 
         run, request, audit = build(now)
         added = await self._store.add_execution(

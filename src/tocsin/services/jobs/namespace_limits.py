@@ -10,7 +10,7 @@ from typing_extensions import TypedDict, override
 
 from tocsin.domain.access.permissions import ALL_NAMESPACES, is_namespace
 from tocsin.domain.duration import format_duration, parse_duration
-from tocsin.domain.errors import InvalidInput
+from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, SECOND, Millis
 from tocsin.domain.schedule import Schedule
 from tocsin.services.common.documents import (
@@ -71,8 +71,14 @@ class NamespaceLimits:
 class LimitCache:
     """Caches the limits, so that creating a job needs no further read."""
 
-    def __init__(self, store: DocumentStore, now: Callable[[], Millis]) -> None:
+    def __init__(
+        self,
+        store: DocumentStore,
+        now: Callable[[], Millis],
+        server_interval: Millis = LOWEST_MIN_INTERVAL,
+    ) -> None:
         self._store = store
+        self._server_interval = server_interval
         self._now = now
         self._cached: tuple[Millis, NamespaceLimits] | None = None
         self._generation = 0
@@ -92,6 +98,20 @@ class LimitCache:
         if generation == self._generation:
             self._cached = now, limits
         return limits
+
+    async def find_schedule_problems(
+        self, namespace: str, schedule: Schedule
+    ) -> Sequence[FieldProblem]:
+        """Return why a schedule fires too often for the jobs of the server or of a namespace."""
+        try:
+            require_min_interval(schedule, self._server_interval)
+        except InvalidInput as error:
+            return error.with_prefix("schedule").problems
+        try:
+            (await self.get()).check_schedule(namespace, schedule)
+        except InvalidInput as error:
+            return error.problems
+        return ()
 
     def clear(self) -> None:
         """Forget the limits, including those that are being read."""

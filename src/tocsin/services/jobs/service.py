@@ -46,7 +46,7 @@ from tocsin.services.jobs.dependencies import (
     parent_job_names,
     require_inherited_interval,
 )
-from tocsin.services.jobs.minimum_interval import require_min_interval
+from tocsin.services.jobs.indirect_changes import IndirectChanges, require_reach
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
 from tocsin.services.jobs.stream import JobStream
@@ -121,7 +121,7 @@ class JobService(AuditedService[_Store]):
         super().__init__(store=store, now=now, new_id=new_id)
         self._bus = bus
         self._limits = limits
-        self.namespace_limits = LimitCache(store, now)
+        self.namespace_limits = LimitCache(store, now, defaults.min_interval)
         self._defaults = defaults
         self._vault = vault
         self._creation = JobCreator(
@@ -143,15 +143,7 @@ class JobService(AuditedService[_Store]):
 
     async def schedule_problems(self, schedule: Schedule) -> Sequence[FieldProblem]:
         """Return why a new job could not have a schedule that is valid in itself."""
-        try:
-            require_min_interval(schedule, self._defaults.min_interval)
-        except InvalidInput as error:
-            return error.with_prefix("schedule").problems
-        try:
-            (await self.namespace_limits.get()).check_schedule(self._scope.namespace, schedule)
-        except InvalidInput as error:
-            return error.problems
-        return ()
+        return await self.namespace_limits.find_schedule_problems(self._scope.namespace, schedule)
 
     def with_scope(self, scope: CallerScope) -> Self:
         """Return a copy of the service that uses a caller's namespace and permissions."""
@@ -406,6 +398,7 @@ class JobService(AuditedService[_Store]):
         """Delete a runner and its jobs, all or none; raises ``Conflict`` if a job has to stay."""
         now, ids = self._now(), {view.job.id for view in views}
         for view in views:
+            require_reach(self._scope, view.job, edit=True)
             await ParentFinder(self._store, self._scope).require_no_children(view.job, besides=ids)
         changes = [lifecycle.plan_delete(view, now=now) for view in views]
         audit = [
@@ -462,6 +455,9 @@ class JobService(AuditedService[_Store]):
         if change is None:
             await self._record_note(action, _audit_subject(view.job))
             return view
+        indirect = await IndirectChanges.of(self).review_edit(
+            view.job, change.job, self.namespace_limits
+        )
         now = self._now()
         stored: JobChange | None = change
 
@@ -482,7 +478,7 @@ class JobService(AuditedService[_Store]):
             cancel_waiting=change.cancel_waiting,
             closing=change.closing,
             now=now,
-            audit=[self._audit_entry(view.job, change.job, action)],
+            audit=[self._audit_entry(view.job, change.job, action), *indirect],
         )
         if ended is None or stored is None:
             return None

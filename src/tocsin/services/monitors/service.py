@@ -10,7 +10,8 @@ from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.keys import KeyStatus
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.binding import bind_calendar
-from tocsin.domain.errors import Conflict, InvalidInput, NotFound, StoreCorrupt
+from tocsin.domain.dependencies.graph import affects_children
+from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound, StoreCorrupt
 from tocsin.domain.formats import Feature, added_features
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
@@ -32,6 +33,8 @@ from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.jobs.dependencies import ParentFinder
+from tocsin.services.jobs.indirect_changes import IndirectChanges
+from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
 from tocsin.store.port import (
     AuditStore,
@@ -78,9 +81,11 @@ class MonitorService(AuditedService[_Store]):
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         max_monitors: int,
+        limits: LimitCache | None = None,
     ) -> None:
         super().__init__(store=store, now=now, new_id=new_id)
         self._max_monitors = max_monitors
+        self._limits = limits or LimitCache(store, now)
 
     # --- reading
 
@@ -182,8 +187,9 @@ class MonitorService(AuditedService[_Store]):
     async def sync_definition(self, ref: str, data: object) -> MonitorWithState:
         """Apply the definition that a program sends, unless a user has edited the monitor.
 
-        Raises ``Conflict`` if the caller may only report and another key created the monitor. If
-        the creating key is revoked or expired, the caller's key becomes the creator instead.
+        Raises ``Conflict`` if the monitor's children may not follow, or if the caller may only
+        report and another key created the monitor. If that key is revoked or expired, the caller's
+        key becomes the creator instead.
         """
         try:
             return await self._store_synced_definition(ref, data)
@@ -222,7 +228,7 @@ class MonitorService(AuditedService[_Store]):
             state = replace(step.state, defined_by=creator or sender)
             return replace(monitor, origin=MonitorOrigin.REPORT), replace(step, state=state)
 
-        return await self._apply_change(ref, decide, "monitor.update")
+        return await self._apply_change(ref, decide, "monitor.update", synced=True)
 
     async def patch(
         self, ref: str, data: object, *, match: VersionCondition | None = None
@@ -388,11 +394,20 @@ class MonitorService(AuditedService[_Store]):
             await self._check_slug(decided[0].slug)
 
     async def _apply_change(
-        self, ref: str, decide: Decision, action: str, match: VersionCondition | None = None
+        self,
+        ref: str,
+        decide: Decision,
+        action: str,
+        match: VersionCondition | None = None,
+        *,
+        synced: bool = False,
     ) -> MonitorWithState:
         found = await self.get(ref)
         await self._check_new_slug(found, decide)
         guard = await UpgradeGuard.load(self._store, self._now())
+        reviewed: Monitor | None = None
+        indirect: Sequence[AuditEntry] = ()
+        unreviewed: list[tuple[Monitor, Monitor]] = []
 
         def change(before: MonitorWithState) -> MonitorEdit | None:
             require_version(match, before.monitor.name, before.monitor.version)
@@ -402,6 +417,12 @@ class MonitorService(AuditedService[_Store]):
                 return None
             monitor, step = decided
             guard.require(_added_features(before.monitor, monitor))
+            reaches_children = affects_children(before.monitor, monitor)
+            if reaches_children and (
+                reviewed is None or affects_children(reviewed, before.monitor)
+            ):
+                unreviewed.append((before.monitor, monitor))  # The review cannot run in here.
+                return None
             diff = masked_diff(
                 _audit_fields(before),
                 _audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
@@ -409,13 +430,32 @@ class MonitorService(AuditedService[_Store]):
             return MonitorEdit(
                 monitor=monitor,
                 step=step,
-                audit=[self._audit_entry(action, monitor, *diff)],
+                audit=[
+                    self._audit_entry(action, monitor, *diff),
+                    *(indirect if reaches_children else ()),
+                ],
             )
 
         after = await self._store.change_monitor(found.monitor.id, change)
+        while unreviewed:
+            reviewed, edited = unreviewed[-1]
+            unreviewed.clear()
+            indirect = await self._review_children(reviewed, edited, synced=synced)
+            after = await self._store.change_monitor(found.monitor.id, change)
         if after is None:
             raise _monitor_not_found(ref)
         return after
+
+    async def _review_children(
+        self, before: Monitor, after: Monitor, *, synced: bool
+    ) -> Sequence[AuditEntry]:
+        try:
+            return await IndirectChanges.of(self).review_edit(before, after, self._limits)
+        except (Forbidden, InvalidInput) as error:
+            if not synced:
+                raise
+            # A program's report still counts after a conflict.
+            raise Conflict(f"the definition of {before.name} was not changed: {error}") from None
 
     def _audit_entry(self, action: str, monitor: Monitor, before: Any, after: Any) -> AuditEntry:
         return self._new_audit_entry(

@@ -1,6 +1,7 @@
 """Operations on pools."""
 
 import re
+from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from difflib import get_close_matches
 from typing import Any, Protocol
@@ -11,6 +12,7 @@ from tocsin.cluster.bus import Bus, ExecutionsChanged, WorkDue
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.formats import Feature
 from tocsin.domain.instant import DAY, SECOND, Millis, format_optional
 from tocsin.domain.jobs.model import Json
@@ -154,12 +156,18 @@ class PoolService(DocumentService[_Store]):
         pool, began, count = await self.get(name), self._now(), 0
         (await UpgradeGuard.load(self._store, began)).require([_PURGE])
         subject = AuditSubject(type="pool", name=name)
+
+        def audit(runs: Sequence[Execution]) -> list[AuditEntry]:
+            entries = [self._new_audit_entry("pool.purge", subject).with_count(len(runs))]
+            names = {run.job_id: run.job_name for run in runs}
+            for job_id, lost in Counter(run.job_id for run in runs).items():
+                job = AuditSubject(type="job", id=job_id, name=names[job_id])
+                entry = self._new_audit_entry("job.purge", job, after={"via": f"pool {name}"})
+                entries.append(entry.with_count(lost))
+            return entries
+
         while purged := await self._store.purge_pool(
-            pool.namespace,
-            name,
-            since=began,
-            now=self._now(),
-            audit=[self._new_audit_entry("pool.purge", subject)],
+            pool.namespace, name, since=began, now=self._now(), audit=audit
         ):
             self._bus.publish(ExecutionsChanged(executions=purged))
             count += len(purged)

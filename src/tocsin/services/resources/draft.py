@@ -10,6 +10,7 @@ from typing import NoReturn, Protocol
 
 from typing_extensions import override
 
+from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
@@ -224,6 +225,20 @@ class DraftStore:
         key = (MONITOR, watched.monitor.name) if watched else (JOB, self._read_jobs[parent_id].name)
         unchanged = (one for one in stored if one.name not in self._written_jobs)
         return [*unchanged, *self._children.get(key, ())][:limit]
+
+    async def list_followers(self, parent: Job | Monitor) -> Sequence[Follower]:
+        """List the stored followers of a parent, as far as the draft has kept their links."""
+        if isinstance(parent, Job) and parent.spec.inherits_schedule:
+            old = self._read_jobs[parent.id]
+            same_link = old.spec.inherits_schedule and old.spec.after[0] == parent.spec.after[0]
+            if same_link and old.name == parent.name:
+                return ()  # They were listed for the edit that it follows, so a chain is read once.
+        followers = []
+        for stored, parent_id, position in await self._store.list_followers(parent):
+            job, link = self._jobs.get(stored.name, stored), stored.spec.after[position]
+            if job.status is not JobStatus.DELETED and link in job.spec.after:
+                followers.append(Follower(job, parent_id, job.spec.after.index(link)))
+        return followers
 
     def _write_job(self, job: Job) -> None:
         self._written_jobs[job.name] = job

@@ -14,10 +14,12 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
 
+from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
 
 
 @dataclass(kw_only=True, slots=True)
@@ -36,6 +38,12 @@ class ChildReader(Protocol):
 
     async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
         """List the jobs whose ``after`` names a job or monitor, oldest first."""
+
+    async def list_followers(self, parent: Job | Monitor) -> Sequence[Follower]:
+        """List a parent's children, and all jobs that inherit its schedule through them.
+
+        Parents come first. Unreadable jobs are left out.
+        """
 
 
 class DependencyStore(ChildReader, Protocol):

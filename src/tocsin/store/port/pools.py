@@ -3,7 +3,7 @@
 ``ClaimStore.claim`` enforces the limits.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -83,12 +83,12 @@ class PoolStore(Protocol):
         *,
         since: Millis,
         now: Millis,
-        audit: Sequence[AuditEntry] = (),
+        audit: Callable[[Sequence[Execution]], Sequence[AuditEntry]] = lambda _: (),
     ) -> Sequence[Execution]:
         """Cancel a batch of the executions that have waited for a pool since ``since`` or longer.
 
         Also cancels those that overlap ``queue`` has queued behind them. Repeat until none is
-        returned. Each batch writes ``audit`` with its count.
+        returned. Each batch writes the entries that ``audit`` returns for it.
         """
 
     async def pool_entries(

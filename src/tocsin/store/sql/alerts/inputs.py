@@ -100,7 +100,7 @@ def _with_last_edit(conn: Connection, info: SubjectInfo, now: Millis) -> Subject
     entry = conn.execute(edits.order_by(func.abs(audit.c.at - at)).limit(1)).first()
     description = format_instant(at // SECOND * SECOND)
     if entry is not None:
-        fields = ", ".join(load_json(entry.after or "{}"))
+        fields = ", ".join(name for name in load_json(entry.after or "{}") if name != "via")
         description += f" by {entry.actor_name}" + (f" ({fields})" if fields else "")
     return replace(info, changed=description)
 

@@ -7,6 +7,7 @@ from sqlalchemy import Connection, bindparam, delete, exists, func, select, text
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
+    Follower,
     cycle_error,
     find_cycle,
     follow_parents,
@@ -40,6 +41,7 @@ _CHILDREN = (
     .order_by(link.job_id)
     .limit(bindparam("limit"))
 )
+_LINKS_TO = select(job_parents).where(link.parent_id.in_(_IDS))
 _STALE = select(link.job_id).where(text(STALE)).order_by(link.stale_since).limit(bindparam("limit"))
 _UPDATE_CHILDREN = update(job_parents).where(link.parent_id == bindparam("of"))
 _MARK_FRESH = update(job_parents).where(link.job_id.in_(_IDS), text(STALE)).values(stale_since=None)
@@ -105,6 +107,26 @@ class ParentLinks:
             )
             found.setdefault(row.job_id, []).append(parent)
         return found
+
+    def load_followers(self, parent_id: str) -> list[Follower]:
+        """Implement ``ChildReader.list_followers``."""
+        followers: list[Follower] = []
+        level = [parent_id]
+        while level:
+            parts = sorted_chunks(level)
+            rows = [row for part in parts for row in self._conn.execute(_LINKS_TO, {"ids": part})]
+            rows = [row for row in rows if row.parent_id == parent_id or row.position == 0]
+            children = self.load_jobs(row.job_id for row in rows)
+            found = [
+                Follower(children[row.job_id], row.parent_id, row.position)
+                for row in sorted(rows, key=lambda row: row.job_id)
+                if row.job_id in children
+            ]
+            followers += [
+                child for child in found if child.inherits or child.parent_id == parent_id
+            ]
+            level = [child.job.id for child in found if child.inherits]
+        return followers
 
     def _load_rows(self, job_ids: Iterable[str]) -> list[Any]:
         parts = sorted_chunks(job_ids)

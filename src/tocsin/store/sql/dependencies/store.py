@@ -6,11 +6,12 @@ from typing import Any
 from sqlalchemy import Connection, bindparam, select
 from typing_extensions import override
 
-from tocsin.domain.dependencies.graph import plan_follow, used_parent_error
+from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_error
 from tocsin.domain.dependencies.waits import run_after
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.repeats import find_covering_run
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore
@@ -66,6 +67,11 @@ class SqlDependencies(SqlJobs, DependencyStore):
         ids = list_child_ids(conn, parent_id, limit)
         found = ParentLinks(conn, self._statements, self._cache).load_jobs(ids)
         return [found[one] for one in ids if one in found]
+
+    @override
+    @read_transaction
+    def list_followers(self, conn: Connection, parent: Job | Monitor) -> Sequence[Follower]:
+        return ParentLinks(conn, self._statements, self._cache).load_followers(parent.id)
 
     @override
     @engine_transaction

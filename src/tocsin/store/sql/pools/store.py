@@ -1,6 +1,6 @@
 """The SQL implementation of ``PoolStore``."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 
 from sqlalchemy import Connection, func, select, tuple_
@@ -78,12 +78,12 @@ class SqlPools(StoreBase, PoolStore):
         *,
         since: Millis,
         now: Millis,
-        audit: Sequence[AuditEntry] = (),
+        audit: Callable[[Sequence[Execution]], Sequence[AuditEntry]] = lambda _: (),
     ) -> Sequence[Execution]:
         purged = purge_waiters(tx.conn, (namespace, name), since, now)
         if purged:
             record_outcomes(tx, purged)
-            write_audit(tx.conn, self._statements, [one.with_count(len(purged)) for one in audit])
+            write_audit(tx.conn, self._statements, audit(purged))
         return purged
 
     @override

@@ -1,0 +1,169 @@
+"""The rule for what a request changes or starts in resources other than the one that it names."""
+
+import asyncio
+from collections.abc import Iterable
+from typing import Any, Protocol
+
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.permissions import Action
+from tocsin.domain.calendars.edits import edit_schedule
+from tocsin.domain.dependencies.graph import affects_children, trace_edit, trace_success
+from tocsin.domain.errors import Forbidden, InvalidInput
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.services.common.masking import masked_diff
+from tocsin.services.common.scope import AuditedService, CallerScope
+from tocsin.services.jobs.namespace_limits import LimitCache
+from tocsin.services.jobs.runner_managed import may_maintain
+from tocsin.store.port import (
+    AuditStore,
+    ChildReader,
+    DocumentStore,
+    JobStore,
+    MonitorDefinitionStore,
+)
+
+SLICE = 50
+"""Jobs that are reviewed before yielding to the event loop."""
+
+
+class IndirectChangeStore(
+    AuditStore, ChildReader, DocumentStore, JobStore, MonitorDefinitionStore, Protocol
+):
+    """What the search for the affected resources needs."""
+
+
+def require_reach(scope: CallerScope, job: Job, *, edit: bool = False) -> None:
+    """Raise ``Forbidden`` unless the caller could act on a job directly, or could ``edit`` it.
+
+    The error names the job only to a caller who can read it.
+    """
+    if not scope.can_see(job):
+        raise Forbidden(
+            "this would also affect a job that has none of the tags that this key is limited to; "
+            "use a key that covers both"
+        )
+    if scope.runner is not None and not may_maintain(scope.runner, job):
+        raise Forbidden(
+            "this would also change a job that follows it, and is not in this runner's files; "
+            "give that job its own schedule first"
+        )
+    for action in (Action.DEFINE, job.spec.target.required_action) if edit else ():
+        if action is not None and not scope.grant.allows(action):
+            raise Forbidden(
+                f"this would also change {_mention(scope, job)}, which needs the permission "
+                f"{action}; use a key that has it"
+            )
+
+
+class IndirectChanges(AuditedService[IndirectChangeStore]):
+    """Checks the effects of a request on other resources as if they were direct requests.
+
+    Each review raises ``Forbidden``, or ``InvalidInput`` for a limit. It returns an audit entry for
+    each affected resource, which the caller stores with its own change.
+    """
+
+    @classmethod
+    def of(cls, service: AuditedService[IndirectChangeStore]) -> "IndirectChanges":
+        """Return the reviewer for the store and caller of a service."""
+        return cls(store=service._store, now=service._now, new_id=service._new_id).with_scope(
+            service._scope
+        )
+
+    def review_action(self, action: str, jobs: Iterable[Job], origin: Job) -> list[AuditEntry]:
+        """Review an action on a job that passes on to other jobs, and edits none of them."""
+        entries = []
+        for job in jobs:
+            require_reach(self._scope, job)
+            entries.append(self._entry(action, _subject(job), _name(origin)))
+        return entries
+
+    async def review_run(self, job: Job) -> list[AuditEntry]:
+        """Review a requested run, whose success starts the followers of an unscheduled job."""
+        if not job.spec.schedule.is_on_demand:
+            return []
+        started = trace_success(job, await self._store.list_followers(job))
+        return self.review_action("job.trigger", started, job)
+
+    async def review_edit(
+        self, before: Job | Monitor, after: Job | Monitor, limits: LimitCache
+    ) -> list[AuditEntry]:
+        """Review the edit of a parent, whose children take over its name and schedule."""
+        if not affects_children(before, after):
+            return []
+        entries, checked = [], set[Schedule]()
+        for old, new in trace_edit(after, await self._store.list_followers(after)):
+            require_reach(self._scope, old, edit=True)
+            if (schedule := new.spec.schedule) != old.spec.schedule and schedule not in checked:
+                checked.add(schedule)
+                if problems := await limits.find_schedule_problems(old.namespace, schedule):
+                    (problem,) = problems
+                    raise self._limit_error(problem.field, old, problem.message)
+            diff = masked_diff(spec_to_json(old.spec), spec_to_json(new.spec))
+            entries.append(self._entry("job.update", _subject(old), _name(after), *diff))
+            if len(entries) % SLICE == 0:
+                await asyncio.sleep(0)
+        return entries
+
+    async def review_days(
+        self, calendar: str, days: OpenDays, limits: LimitCache
+    ) -> list[AuditEntry]:
+        """Review a calendar's new days, which become part of the schedules that name it."""
+        namespace, via = self._scope.namespace, f"{DocumentKind.CALENDAR} {calendar}"
+        users = await self._store.find_users(namespace, DocumentKind.CALENDAR, calendar)
+        names = [user.name for user in users if user.kind == JOB]
+        entries, checked = [], set[Schedule]()
+        for job in (await self._store.find_jobs(namespace, names)).values():
+            require_reach(self._scope, job, edit=True)
+            # A draft may have another version of the job.
+            if (old := job.spec.schedule).calendar == calendar and old not in checked:
+                checked.add(old)
+                new = edit_schedule(old, days, self._now() + 1).schedule
+                problems = await limits.find_schedule_problems(namespace, new)
+                # A job that is older than the limit must not block every edit of its calendar.
+                if problems and (new.shortest_gap() or 0) < (old.shortest_gap() or 0):
+                    raise self._limit_error("", job, problems[0].message)
+                await asyncio.sleep(0)
+            entries.append(self._entry("job.update", _subject(job), via))
+            if len(entries) % SLICE == 0:
+                await asyncio.sleep(0)
+        for kind, name, _ in users:
+            if kind == MONITOR and (found := await self._store.find_monitor(namespace, name)):
+                entries.append(self._entry("monitor.update", _subject(found.monitor), via))
+            elif kind == DocumentKind.SILENCE:
+                # Not an update, whose entry the timeline reads as the whole silence.
+                subject = AuditSubject(type=str(kind), name=name)
+                entries.append(self._entry("silence.reschedule", subject, via))
+        return entries
+
+    def _limit_error(self, field: str, job: Job, cause: str) -> InvalidInput:
+        subject = _mention(self._scope, job)
+        message = f"would give {subject} a schedule that {cause}; change that job first"
+        return InvalidInput.of(field, message, "too_often")
+
+    def _entry(
+        self,
+        action: str,
+        subject: AuditSubject,
+        via: str,
+        before: dict[str, Any] | None = None,
+        after: dict[str, Any] | None = None,
+    ) -> AuditEntry:
+        return self._new_audit_entry(action, subject, before, {**(after or {}), "via": via})
+
+
+def _mention(scope: CallerScope, job: Job) -> str:
+    return f"the job {job.name}" if scope.grant.allows(Action.READ) else "a job"
+
+
+def _name(origin: Job | Monitor) -> str:
+    return f"{_subject(origin).type} {origin.name}"
+
+
+def _subject(changed: Job | Monitor) -> AuditSubject:
+    kind = JOB if isinstance(changed, Job) else MONITOR
+    return AuditSubject(type=kind, id=changed.id, name=changed.name)

@@ -1,0 +1,81 @@
+"""Jobs and monitors with the tag ``etl``, which an admin's untagged command jobs follow."""
+
+import pytest
+
+from tests.api.access.callers import AUDIT, guarded
+from tests.api.harness import JOBS
+from tests.api.runners.commands import CommandLab
+from tests.api.runners.schedules import NIGHTLY, allowed, send
+from tests.support import build
+from tests.support.stores import InMemory
+
+API = "/api/v1"
+ETL = {"tags": ["etl"]}
+LOG = {"target": {"log": "text"}, "retry": {"max_attempts": 1}}
+COMMAND = {"target": {"command": "backup", "runner": ["db"]}}
+OFTEN = {"schedule": {"every": "2s"}}
+DAYS = {"from": "2025-01-06", "to": "2025-01-07"}
+PROGRAM = {"scheduler_id": "program", "service_name": "shop", "job_name": "sync"}
+
+LOAD = {"schedule": {"cron": "0 2 * * *", "calendar": "days"}, "pool": "db", **ETL, **LOG}
+CHILDREN = {
+    "hidden-grandchild": {"after": ["middle"], "pool": "db"},
+    "hidden-with-schedule": {"after": ["load"], **NIGHTLY},
+    "hidden-on-demand": {"after": ["build"]},
+    "hidden-standby": {"after": [{"monitor": "feed", "on": "missed"}]},
+    "hidden-after-program": {"after": [{"monitor": "program"}]},
+    "hidden-after-runner": {"after": ["db-1.backup"]},
+}
+
+
+class Chains:
+    def __init__(self, server):
+        self.server, self.api = server, server.api
+
+    async def open(self):
+        self.runner = await allowed(CommandLab(self.api))
+        await send(self.runner, backup=NIGHTLY)
+        await self.put("calendars/days", {"weekend": ["sat", "sun"]})
+        await self.put("pools/db", {"concurrency": 5})
+        await self.put("jobs/load", LOAD)
+        await self.put("jobs/middle", {"after": ["load"], **ETL, **LOG})
+        await self.put("jobs/build", {**ETL, **LOG, "params": {"branch": {"default": "main"}}})
+        self.pinger = await self.server.of(name="pinger", role="operator", actions=["ping"])
+        report = {"status": "log", "monitor": NIGHTLY | ETL}
+        for path, body in (
+            ("monitors/feed/reports", report),
+            ("schedulers/register", PROGRAM | NIGHTLY),
+        ):
+            (await self.pinger.post(f"{API}/{path}", json=body)).raise_for_status()
+        for name, fields in CHILDREN.items():
+            await self.put(f"jobs/{name}", fields | COMMAND)
+        await self.api.ask("POST", f"{JOBS}/build/trigger", status=202)
+        (self.failed_run,) = await self.api.run(ok=False)
+        return self
+
+    async def put(self, path, body):
+        response = await self.api.client.put(f"{API}/{path}", json=body)
+        assert response.is_success, response.text
+
+    async def run_everything(self):
+        """Let all runs succeed that are due, or that these start."""
+        store, now = self.api.store, self.api.clock.now
+        while True:
+            await store.check_dependencies(now=now)
+            for key in await store.list_due_backfills(now):
+                await store.advance_backfill(key, now=now)
+            if not await self.api.run():
+                return
+
+    async def audited(self, action):
+        """Return what each subject's newest entry with an action came through, by name."""
+        entries = (await self.api.get(AUDIT, action=action))["items"]
+        return {
+            entry["subject"]["name"]: (entry["after"] or {}).get("via") for entry in entries[::-1]
+        }
+
+
+@pytest.fixture
+async def chains():
+    async with guarded(InMemory(), attempt=build.attempt(1)) as server:
+        yield await Chains(server).open()
