@@ -10,6 +10,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.api.harness import serving
 from tests.support import mail, pem, scale
 from tests.support.postgres import new_database, shared_server
 from tests.support.process import (
@@ -124,6 +125,21 @@ def test_it_names_each_reason_why_a_node_would_not_start_or_work(tmp_path, docto
     }
     assert "did you mean TOCSIN_RETENTION?" in text
     assert "hunter2" not in text
+
+
+async def test_the_remedy_for_an_unreadable_signing_key_works(tmp_path, doctor):
+    url = f"sqlite:///{tmp_path}/tocsin.db"
+    databases.migrate(url)
+    store = databases.make_store(url, prepare=True, lease_ttl=1_000)
+    await store.open()
+    try:
+        async with serving(store) as api:
+            await api.ask("POST", "/api/v1/signing:rotate", params={"namespace": "shop"})
+    finally:
+        await store.close()
+    _, text = await asyncio.to_thread(doctor, "--local", SECRET_KEY="bm90" * 10 + "bm8=")
+    assert "`tocsin signing rotate --namespace shop`" in text
+    assert "secrets set" not in text
 
 
 @pytest.mark.exhaustive

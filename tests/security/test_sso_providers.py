@@ -12,7 +12,7 @@ from structlog.testing import capture_logs
 from tests.manual.pages import blocks
 from tests.support.process import now_ms
 from tocsin.node.settings import Settings
-from tocsin.node.sso import make_sso
+from tocsin.node.sso import check_role_rules, make_sso
 from tocsin.services.access.oidc_provider import OidcProvider
 from tocsin.services.access.sso_errors import InvalidToken, NoRole
 
@@ -148,6 +148,70 @@ async def test_a_refusal_names_its_cause(claims, reason):
 def test_a_rule_for_github_must_limit_the_owner():
     with pytest.raises(ValueError, match="admits every user"):
         configure(oidc_token_issuers=f"{GITHUB} a", oidc_roles=f"admin@*:iss={GITHUB} && ref=main")
+
+
+ANY_REPOSITORY = [
+    "sub~=repo:*:ref:refs/heads/main",
+    "sub~=*",
+    "sub~=repo:acme*",
+    "sub~=repo:*/shop:*",
+    "sub=environment:production",
+    "sub~=job_workflow_ref:acme/shop/*",
+    "repository~=*/shop",
+    "repository_owner~=acme*",
+    "repository_id~=1*",
+    "workflow_ref~=*/deploy.yml@*",
+    "job_workflow_ref~=acme/shared/*",
+    "actor=dependabot[bot]",
+    "repository~=* && environment=x:repo:acme/shop",
+]
+OWN_REPOSITORIES = [
+    "sub=repo:acme/shop:ref:refs/heads/main",
+    "sub~=repo:acme/*",
+    "sub~=repo:acme@*/shop@*:ref:refs/heads/main",
+    "sub~=repository_owner:acme:*",
+    "sub=environment:production:repository_owner_id:42",
+    "sub~=repo:*:ref:refs/heads/main && repository_owner=acme",
+    "repository=acme/shop",
+    "repository~=acme/*",
+    "repository_owner_id=42",
+    "enterprise=acme && actor=deployer",
+    "workflow_ref~=acme/shop/*",
+]
+
+
+@pytest.mark.parametrize("is_main", [True, False])
+@pytest.mark.parametrize(
+    "issuer",
+    [
+        GITHUB,
+        f"{GITHUB}/acme",
+        "https://token.actions.acme.ghe.com",
+        "https://github.example.com/_services/token",
+    ],
+)
+def test_a_rule_that_admits_any_repository_is_not_in_force(issuer, is_main):
+    unsafe = [*ANY_REPOSITORY, *["ref=refs/heads/main", "aud=a"] * is_main]
+    prefix = "editor@shop:" if is_main else f"editor@shop:iss={issuer} && "
+    values = {"oidc_issuer": issuer} if is_main else {"oidc_token_issuers": f"{issuer} a"}
+    values["oidc_roles"] = ",".join(prefix + rule for rule in (*unsafe, *OWN_REPOSITORIES))
+    assert [
+        str(rule).removeprefix(prefix) for rule in configure(**values).rules
+    ] == OWN_REPOSITORIES
+    problems = check_role_rules(Settings(**{"oidc_issuer": MAIN, "oidc_audience": "a"} | values))
+    assert [problem.name.removeprefix(prefix) for problem in problems] == unsafe
+
+
+@pytest.mark.parametrize("issuer", [GITHUB, MAIN])
+async def test_the_workflow_of_a_stranger_gets_no_role(issuer):
+    rules = "admin@*:sub~=repo:*:ref:refs/heads/main, editor@shop:sub~=repo:acme/*"
+    sso, own = (
+        configure(oidc_issuer=issuer, oidc_roles=rules),
+        WORKFLOW | {"iss": issuer, "aud": "a"},
+    )
+    assert (await user_of(sso, own)).roles == EDITOR
+    with pytest.raises(NoRole):
+        await user_of(sso, own | {"sub": "repo:stranger/shop:ref:refs/heads/main"})
 
 
 async def test_users_of_two_issuers_are_never_the_same_actor():

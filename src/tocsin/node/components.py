@@ -4,15 +4,18 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import partial
 from urllib.parse import urlsplit
 
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
 from tocsin.domain.instant import Millis
+from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.engine import Engine
 from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
+from tocsin.node.sso import check_role_rules
 from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.calendars.problems import CalendarCheck
@@ -50,7 +53,9 @@ def add_checks(
         partial(check_backfills, store),
         partial(check_hooks, store),
     ]
+    refused_rules = check_role_rules(settings)
     watcher.node_checks += [
+        lambda _: refused_rules,
         partial(_check_recorder, engine, settings),
         partial(_check_retention, engine),
         partial(_check_sqs_inputs, engine, out),
@@ -131,12 +136,17 @@ def check_secrets(
                 f"`tocsin secrets delete {name}`.",
             )
     for namespace, name in sorted(undecryptable):
+        subject, command, then = "secret", f"secrets set {name}", ""
+        if name == SIGNING:
+            subject, command = "signing key", "signing rotate"
+            then = " and give the new key to the receivers"
+        where = "" if namespace == DEFAULT_NAMESPACE else f" --namespace {namespace}"
         yield kinds.SECRET_UNREADABLE.problem(
             name,
             namespace=namespace,
-            cause="No master key of this node decrypts the secret",
+            cause=f"No master key of this node decrypts the {subject}",
             remedy="Add the key that encrypted it to TOCSIN_SECRET_KEY, or run "
-            f"`tocsin secrets set {name}`.",
+            f"`tocsin {command}{where}`{then}.",
         )
     if vault_error:
         yield kinds.VAULT_FAILING.problem(

@@ -4,7 +4,13 @@ from typing import TYPE_CHECKING
 
 import structlog
 
-from tocsin.domain.access.sso_role_rules import parse_role_rules, why_never_matches
+from tocsin.domain.access.sso_role_rules import (
+    RoleRule,
+    admits_any_repository,
+    parse_role_rules,
+    why_never_matches,
+)
+from tocsin.domain.components.problem import SSO_RULE_REFUSED, Problem
 from tocsin.engine.clock import Clock
 from tocsin.node.setting_checks import split_commas
 from tocsin.node.settings import Settings
@@ -15,6 +21,31 @@ if TYPE_CHECKING:
     from tocsin.services.access.sso import SingleSignOn
 
 log = structlog.stdlib.get_logger("tocsin.oidc")
+
+
+def check_role_rules(settings: Settings) -> list[Problem]:
+    """Return a problem for each rule that is refused. The node starts without these rules."""
+    if settings.auth == "off":
+        return []
+    return [
+        SSO_RULE_REFUSED.problem(
+            str(rule),
+            cause="The rule is not in force, because it would admit any GitHub repository",
+            remedy="In TOCSIN_OIDC_ROLES, add a condition that names the owner in full, such as "
+            "`&& repository_owner=NAME`, and restart each node. If the rule was in force before, "
+            "look for strangers in `tocsin audit`.",
+        )
+        for rule in parse_role_rules(settings.oidc_roles)
+        if _is_refused(rule, settings)
+    ]
+
+
+def _is_refused(rule: RoleRule, settings: Settings) -> bool:
+    main = settings.oidc_issuer
+    return any(
+        rule.applies_to(issuer, main=main) and admits_any_repository(rule, issuer)
+        for issuer in (main, *parse_token_issuers(settings.oidc_token_issuers))
+    )
 
 
 def make_sso(settings: Settings, sessions: SignInService, clock: Clock) -> "SingleSignOn | None":
@@ -39,8 +70,12 @@ def make_sso(settings: Settings, sessions: SignInService, clock: Clock) -> "Sing
     audiences = {main.issuer: [*split_commas(settings.oidc_audience)]}
     for issuer, more in parse_token_issuers(settings.oidc_token_issuers).items():
         audiences.setdefault(issuer, []).extend(more)
-    rules = parse_role_rules(settings.oidc_roles)
-    for rule in rules:
+    rules = []
+    for rule in parse_role_rules(settings.oidc_roles):
+        if _is_refused(rule, settings):
+            log.error("oidc.rule_refused", rule=str(rule), reason="it admits any GitHub repository")
+            continue
+        rules.append(rule)
         if reason := why_never_matches(rule, [*audiences]):
             log.warning("oidc.rule_never_matches", rule=str(rule), reason=reason)
     return SingleSignOn(

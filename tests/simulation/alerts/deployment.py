@@ -54,7 +54,9 @@ SLOW_POLLING = {
 
 @cache
 def _settings(name, **polling):
-    return Settings(node_name=name, auth="off", rate_limit="off", secret_key="ab" * 32, **polling)
+    return Settings(
+        node_name=name, rate_limit="off", secret_key="ab" * 32, **{"auth": "off"} | polling
+    )
 
 
 class _Clock:

@@ -1,11 +1,12 @@
 """Problems that only a node knows of. Triggers make the database refuse single statements."""
 
 from asyncio import sleep
+from functools import partial
 
 import pytest
 from msgspec.structs import replace
 
-from tests.simulation.components.installation import MINUTE, simulate
+from tests.simulation.components.installation import MINUTE, Installation, simulate
 from tocsin.domain.components.problem import PROBLEM_KINDS, RETENTION_FAILING
 
 QUEUE = "https://sqs.eu-west-1.amazonaws.com/123456789012/reports"
@@ -149,3 +150,25 @@ def test_a_vault_login_is_reported_once_it_has_failed_for_a_minute():
         assert (await kinds(site), site.events()) == (["vault_failing"], ["opened"])
 
     simulate(story)
+
+
+def test_a_node_with_a_rule_for_any_repository_starts_and_opens_an_incident():
+    rule, key, site = "editor@shop:ref=refs/heads/main", "k" * 32, Installation("sqlite")
+    site.api = partial(site.api, key=key)
+
+    async def story(site):
+        await sleep(MINUTE)
+        assert (await kinds(site), site.events()) == (["sso_rule_refused"], ["opened"])
+        assert (await site.problems())[0]["name"] == rule
+        assert [kept.role for kept in site.node()._context.sso.rules] == ["viewer"]
+        site.deployment.errors.clear()
+
+    simulate(
+        story,
+        site=site,
+        auth="on",
+        bootstrap_key=key,
+        oidc_issuer="https://token.actions.githubusercontent.com",
+        oidc_audience="tocsin",
+        oidc_roles=f"{rule},viewer@shop:repository_owner=acme",
+    )

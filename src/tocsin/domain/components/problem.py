@@ -107,4 +107,5 @@ RETENTION_FAILING = _register("retention_failing", "retention", critical=False, 
 RECORDER_STUCK = _register("recorder_stuck", "recorder", critical=True, after=MINUTE // 2)
 DELIVERY_REFUSED = _register("delivery_refused", "hook", critical=True)
 DELIVERY_INVALID = _register("delivery_invalid", "hook", critical=False)
+SSO_RULE_REFUSED = _register("sso_rule_refused", "sso", critical=True)
 BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, after=MINUTE)

@@ -34,7 +34,13 @@ TIMEOUT = 25.0
 """Seconds for each check; less than the time that proxies wait for a response."""
 
 _INTEGRATION_KINDS = frozenset(
-    one.name for one in (kinds.VAULT_FAILING, kinds.SECRET_UNREADABLE, kinds.SQS_INPUT_FAILING)
+    kind.name
+    for kind in (
+        kinds.VAULT_FAILING,
+        kinds.SECRET_UNREADABLE,
+        kinds.SQS_INPUT_FAILING,
+        kinds.SSO_RULE_REFUSED,
+    )
 )
 _NEEDS_DATABASE = CheckResult(skipped=True, detail="needs the database")
 

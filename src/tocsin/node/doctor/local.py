@@ -18,7 +18,7 @@ from tocsin.node.doctor.examination import TIMEOUT, Examination
 from tocsin.node.external_secrets import make_external_secrets
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
-from tocsin.node.sso import make_sso
+from tocsin.node.sso import check_role_rules, make_sso
 from tocsin.node.tls import ServerTls
 from tocsin.services.access.authentication import SignInService
 from tocsin.services.common.ids import Uuid7
@@ -69,7 +69,7 @@ async def _examine(settings: Settings, *, send_test: bool) -> Mapping[str, Check
             now=clock.now,
             external=external,
             sso=sso,
-            own_problems=lambda: files.check(clock.now()),
+            own_problems=lambda: [*files.check(clock.now()), *check_role_rules(settings)],
             store=store,
             out=out,
         )
