@@ -6,9 +6,10 @@ docs/internals/design.md). All settings are transaction-local, to support transa
 
 import asyncio
 import os
+import re
 import select
 import socket
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from threading import Lock, Timer
@@ -91,7 +92,7 @@ def redact_dsn(url: str) -> str:
 def parse_dsn(url: str) -> dict[str, Any]:
     """Parse a connection URL; raises ``InvalidInput`` (field ``database``) if it is malformed."""
     try:
-        return conninfo_to_dict(url)
+        parts = conninfo_to_dict(url)
     except psycopg.ProgrammingError as error:
         # The quoted part may contain the password.
         problem = str(error).partition('"')[0].strip(" :")
@@ -100,6 +101,23 @@ def parse_dsn(url: str) -> dict[str, Any]:
             f"is not a PostgreSQL URL ({problem}); write postgresql://USER:PASSWORD@HOST:5432/NAME",
             "unknown_database",
         ) from None
+    if _has_unescaped_password(url, parts):
+        raise InvalidInput.of(
+            "database",
+            "has an @ or a / in its user or password; write them as %40 and %2F",
+            "unknown_database",
+        )
+    return parts
+
+
+def _has_unescaped_password(url: str, parts: Mapping[str, Any]) -> bool:
+    """Whether libpq takes a part of the password for the host, port or name, which errors show."""
+    authority, _, path = url.partition("://")[2].partition("/")
+    if "@" in authority.partition("@")[2].partition("?")[0][1:]:  # A socket's name can begin so.
+        return True
+    _, at, host = path.partition("?")[0].partition("@")
+    has_bad_port = not re.fullmatch(r"[\d,]*", parts.get("port") or "")
+    return bool(at) and (has_bad_port or "/" in host or ":" in host)
 
 
 def build_conninfo(url: str) -> str:
