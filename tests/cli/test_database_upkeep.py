@@ -3,7 +3,9 @@
 import itertools
 import re
 import shutil
+import signal
 import sqlite3
+import subprocess
 import sys
 from contextlib import closing
 from pathlib import Path
@@ -12,6 +14,7 @@ import pytest
 
 from tests.cli.free_pages import WASTE
 from tests.released.releases import LATEST, read
+from tests.support.scale import sampled
 from tocsin.cli.host import upkeep as commands
 from tocsin.cli.main import run
 from tocsin.node.replication.directory import NodeDirectory
@@ -90,6 +93,27 @@ def test_an_interrupted_backup_leaves_nothing(monkeypatch):
     with pytest.raises(KeyboardInterrupt):
         backup_and_compaction.back_up("tocsin.db", Path("backup.db"), interrupt)
     assert backups() == []
+
+
+STOPPED_BACKUP = """
+import signal, sys
+from tocsin.cli.host import upkeep
+from tocsin.cli.main import run
+
+def stop(self, phase, done):
+    if phase == "verifying":
+        signal.raise_signal(int(sys.argv[1]))
+
+upkeep._ProgressPrinter.__call__ = stop
+sys.exit(run(["database", "backup", "backup.db"]))
+"""
+
+
+@pytest.mark.parametrize("name", sampled(["SIGTERM", "SIGHUP"], "SIGTERM"))
+def test_a_terminated_backup_leaves_nothing(name):
+    command = [sys.executable, "-c", STOPPED_BACKUP, str(getattr(signal, name).value)]
+    code = subprocess.run(command, check=False).returncode
+    assert (backups(), code) == ([], 130)
 
 
 @pytest.mark.parametrize("words", [("backup", "backup.db"), ("compact",)])

@@ -1,5 +1,7 @@
 """``tocsin database backup`` and ``compact``, for a SQLite file."""
 
+import signal
+import threading
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -33,7 +35,7 @@ def backup(
     )
     if not file.parent.is_dir():
         raise CommandFailed(f"there is no directory {file.parent}", exit_code=ExitCode.NOT_FOUND)
-    with _failing_with("No backup was made."):
+    with _failing_with("No backup was made."), _interrupting_on_termination():
         size = back_up(path, file, _ProgressPrinter())
     print_line(f"backed up {path} to {file} ({format_mib(size)}) and verified it")
     key = Path(settings.secret_key_file or f"{path}.key").absolute()
@@ -87,6 +89,25 @@ def _failing_with(hint: str) -> Iterator[None]:
         codes = {Conflict: ExitCode.CONFLICT, NotFound: ExitCode.NOT_FOUND}
         code = codes.get(type(error), ExitCode.FAILED)
         raise CommandFailed(str(error), exit_code=code, hint=hint) from error
+
+
+@contextmanager
+def _interrupting_on_termination() -> Iterator[None]:
+    """Treat SIGTERM and SIGHUP like Ctrl-C, so that the block cleans up. ``nohup`` still works."""
+    is_main = threading.current_thread() is threading.main_thread()
+    fatal = [
+        number
+        for number in signal.Signals
+        if is_main and number.name in {"SIGTERM", "SIGHUP"}
+        if signal.getsignal(number) is signal.SIG_DFL
+    ]
+    for number in fatal:
+        signal.signal(number, signal.default_int_handler)
+    try:
+        yield
+    finally:
+        for number in fatal:
+            signal.signal(number, signal.SIG_DFL)
 
 
 class _ProgressPrinter:
