@@ -263,6 +263,16 @@ async def test_choosing_the_parameters_of_a_backfill_needs_trigger(chains, actio
     assert response.status_code == status, response.text
 
 
+async def test_the_limits_of_a_pool_belong_to_its_jobs(chains):
+    editor, pool = await chains.server.of(role="editor"), f"{API}/pools/db"
+    assert (await editor.put(pool, json={"concurrency": 5, "description": "new"})).is_success
+    assert "permission command" in await refusal(editor.put(pool, json={"concurrency": 50}))
+    file = {"resources": {"pools": [{"name": "db", "concurrency": 50}]}}
+    assert "permission command" in (await editor.post(f"{API}/plan", json=file)).text
+    await chains.api.ask("PATCH", f"{JOBS}/hidden-grandchild", json={"pool": None})
+    assert (await editor.put(pool, json={"concurrency": 50})).is_success
+
+
 async def test_a_purge_is_audited_for_each_job_that_loses_runs(chains):
     await chains.api.ask("POST", f"{API}/pools/db/pause")
     await chains.api.ask("POST", f"{JOBS}/load/trigger", status=202)

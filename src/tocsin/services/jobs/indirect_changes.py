@@ -15,6 +15,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.domain.targets.registry import TARGETS
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.namespace_limits import LimitCache
@@ -29,6 +30,8 @@ from tocsin.store.port import (
 
 SLICE = 50
 """Jobs that are reviewed before yielding to the event loop."""
+
+JOBS_PER_READ = 500
 
 
 class IndirectChangeStore(
@@ -63,8 +66,8 @@ def require_reach(scope: CallerScope, job: Job, *, edit: bool = False) -> None:
 class IndirectChanges(AuditedService[IndirectChangeStore]):
     """Checks the effects of a request on other resources as if they were direct requests.
 
-    Each review raises ``Forbidden``, or ``InvalidInput`` for a limit. It returns an audit entry for
-    each affected resource, which the caller stores with its own change.
+    Each review raises ``Forbidden``, or ``InvalidInput`` for a limit. The caller stores the
+    returned audit entries with its own change.
     """
 
     @classmethod
@@ -139,6 +142,17 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                 subject = AuditSubject(type=str(kind), name=name)
                 entries.append(self._entry("silence.reschedule", subject, via))
         return entries
+
+    async def review_pool(self, pool: str) -> None:
+        """Review a pool's new limits. They govern its jobs, but change none, so none is audited."""
+        namespace, grant = self._scope.namespace, self._scope.grant
+        if all(grant.allows(kind.required_action or Action.DEFINE) for kind in TARGETS):
+            return  # The routes of pools need all tags, and a pool can have very many jobs.
+        users = await self._store.find_users(namespace, DocumentKind.POOL, pool)
+        for start in range(0, len(users), JOBS_PER_READ):
+            names = [user.name for user in users[start : start + JOBS_PER_READ]]
+            for job in (await self._store.find_jobs(namespace, names)).values():
+                require_reach(self._scope, job, edit=True)
 
     def _limit_error(self, field: str, job: Job, cause: str) -> InvalidInput:
         subject = _mention(self._scope, job)

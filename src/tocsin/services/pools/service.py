@@ -21,6 +21,7 @@ from tocsin.services.common.documents import ConfigurationStore, DocumentContent
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
+from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.pools.schemas import READ_ONLY, PoolIn
 from tocsin.store.port import DocumentStore, PoolStore
 from tocsin.store.port.documents import Document, DocumentKind
@@ -33,7 +34,7 @@ _PAUSE = Feature(4, "pool", "paused")
 _PURGE = Feature(4, "execution", "reason=purged")
 
 
-class _Store(ConfigurationStore, PoolStore, Protocol): ...
+class _Store(ConfigurationStore, IndirectChangeStore, PoolStore, Protocol): ...
 
 
 class PoolService(DocumentService[_Store]):
@@ -100,6 +101,12 @@ class PoolService(DocumentService[_Store]):
     @override
     def definition(self, document: Document) -> dict[str, Any]:
         return dict(document.data)
+
+    @override
+    async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:
+        if {**before.data, "description": ""} != {**after.data, "description": ""}:
+            await IndirectChanges.of(self).review_pool(after.name)
+        return ()
 
     @override
     async def _after_save(self) -> None:
