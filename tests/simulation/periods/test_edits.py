@@ -1,8 +1,13 @@
-"""A new time of day neither doubles a day's work nor hides it."""
+"""An edit neither doubles a period's work nor hides it."""
+
+import pytest
 
 from tests.simulation.periods.site import story
 
-NIGHT = "01-12T01:00"
+NIGHTLY = "0 1 * * *"
+NIGHTS = ["01-12T01:00", "01-13T01:00"]
+NIGHT = NIGHTS[0]
+CUSTOMER = {"customer": {"default": "all"}}
 
 
 async def _fail_and_reschedule(site):
@@ -43,3 +48,64 @@ async def test_a_repair_lists_a_time_of_an_earlier_schedule_that_has_no_record(s
     remaining = (await site.repair("load"))["remaining"]
     assert [entry["period"]["state"] for entry in remaining] == ["unknown", "open"]
     assert len(site.successes("load")) == 1
+
+
+@pytest.mark.parametrize("params", [None, {"customer": {"default": "42"}}], ids=["removed", "same"])
+@story
+async def test_a_custom_success_does_not_do_the_period_after_an_edit_of_parameters(site, params):
+    await site.add_job("export", NIGHTLY, params=CUSTOMER)
+    site.failures["export"] = 1
+    await site.visit(NIGHT)
+    await site.trigger("export", "2027-01-12", params={"customer": "42"})
+    await site.edit("export", params=params)
+    assert (await site.repair("export"))["total"] == 1
+
+
+@story
+async def test_a_moved_one_off_chain_runs_once(site):
+    await site.add_job("migrate", schedule={"at": "2027-01-12T01:00:00Z"})
+    await site.add_job("announce", after=["migrate"])
+    site.failures["migrate"] = 1
+    await site.visit(NIGHT)
+    await site.edit("migrate", schedule={"at": "2027-01-12T03:00:00Z"})
+    await site.visit("01-12T03:00", "01-12T03:05")
+    down = await site.down()
+    await site.repair("migrate")
+    assert (down, [len(site.successes(job)) for job in ("migrate", "announce")]) == ({}, [1, 1])
+
+
+@story
+async def test_a_child_does_not_start_on_a_later_success_of_its_parent_after_a_reschedule(site):
+    await site.add_job("dump", NIGHTLY)
+    await site.add_job("purge", "0 2 * * *", after=["dump"])
+    site.failures["dump"] = 1
+    await site.visit(NIGHT)
+    await site.edit("dump", schedule={"cron": "30 0 * * *"})
+    await site.visit("01-12T02:00", "01-13T00:30")
+    assert site.successes("purge") == []
+
+
+@story
+async def test_a_child_alerts_when_its_rescheduled_parent_dropped_the_period(site):
+    await site.add_job("sync", NIGHTLY)
+    await site.add_job("payroll", "0 6 13 * *", after=["sync"])
+    await site.visit(NIGHT)
+    await site.act("/jobs/sync/pause")
+    await site.visit(NIGHTS[1])
+    await site.edit("sync", schedule={"cron": "30 0 * * *"})
+    await site.visit("01-13T06:00", "01-13T06:05")
+    assert await site.down() == {"payroll": "late"}
+
+
+@story
+async def test_a_blocked_child_recovers_when_its_parent_is_removed(site):
+    await site.add_job("a", NIGHTLY)
+    await site.add_job("x", NIGHTLY)
+    await site.add_job("b", after=["x", "a"])
+    site.broken.add("a")
+    await site.visit(*NIGHTS[:2])
+    await site.repair("a")
+    await site.edit("b", after=["x"])
+    await site.repair("b")
+    assert sorted(site.successes("b")) == NIGHTS[:2]
+    assert "b" not in await site.down()

@@ -68,3 +68,23 @@ async def test_a_child_waits_for_a_run_that_an_edit_has_moved_into_the_past(site
     await site.add_calendar("office", "2027-02-25")
     await site.visit("02-24T08:01")
     assert site.called() == ["payroll", "payslips", "payroll"]
+
+
+@pytest.mark.parametrize("remedy", ["repair", "retry"])
+@story
+async def test_each_period_of_a_skipped_range_keeps_its_own_period_date(site, remedy):
+    await site.add_calendar("office")
+    schedule = {"cron": "0 7 L * *", "calendar": "office", "when_closed": "next"}
+    query = "?period={{ period_date }}"
+    await site.add_job("close", schedule=schedule, query=query, misfire={"policy": "skip"})
+    await site.add_job("report", after=["close"], misfire={"policy": "all"})
+    await site.world.kill()
+    await site.go("03-02T12:00")
+    await site.world.restart()
+    if remedy == "repair":
+        await site.repair("report")
+    else:
+        (skipped,) = await site.executions("close")
+        await site.act(f"/executions/{skipped['id']}/retry")
+    dates = [call.query["period"] for call in site.received if call.job == "close"]
+    assert dates == ["2027-01-31", "2027-02-28"]

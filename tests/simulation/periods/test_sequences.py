@@ -41,3 +41,11 @@ def test_the_promises_hold_after_any_two_steps(shape):
 @every_shape
 def test_the_promises_hold_on(store, shape):
     check(shape, [sequences.seeded(shape, seed) for seed in range(2)], store)
+
+
+@pytest.mark.parametrize(
+    ("shape", "steps"),
+    [("chain", "skip:load,pause:dump,period"), ("standby", "fail:ship,kill:backup,period")],
+)
+def test_the_promises_hold_after(shape, steps):
+    check(shape, [tuple(steps.split(","))])

@@ -71,3 +71,29 @@ async def test_a_paused_child_of_an_unscheduled_parent_records_a_skipped_run(sit
     await site.post("/jobs/deploy/pause")
     await site.trigger("build")
     assert await site.endings("deploy") == [("skipped", "paused")]
+
+
+@story
+async def test_a_join_waits_for_its_date_after_one_branch_is_named(site):
+    await site.add_job("root")
+    for branch in ("left", "right"):
+        await site.add_job(branch, after=["root"])
+    await site.add_job("join", after=["left", "right"])
+    await site.trigger("root")
+    site.failures.update(["left", "right"])
+    await site.trigger("root", "2027-01-03")
+    await site.trigger("left", "2027-01-03")
+    assert "01-03T00:00" not in site.successes("right")
+    assert "01-03T00:00" not in site.successes("join")
+
+
+@story
+async def test_a_failed_inherited_period_of_an_old_date_alerts_and_recovers(site):
+    await site.add_job("a")
+    await site.add_job("b", after=["a"])
+    await site.trigger("a")
+    site.failures["b"] = 1
+    await site.trigger("a", "2027-01-03")
+    assert await site.down() == {"b": "failed"}
+    await site.repair("a")
+    assert await site.down() == {}

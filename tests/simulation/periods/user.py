@@ -231,7 +231,9 @@ class User(Namespace):
             for subject in incident["subjects"]:
                 name = subject["name"].removeprefix("backfill/")
                 self.history.alerts.append((name, from_rfc3339(subject["last_at"]) + 0.001))
-                if not incident["closed_at"] and not subject["recovered_at"]:
+                if subject["recovered_at"]:  # It was shown as down until then.
+                    self.history.alerts.append((name, from_rfc3339(subject["recovered_at"])))
+                elif not incident["closed_at"]:
                     self.history.alerts.append((name, self.world.now))
                     down.add(name)
         return down

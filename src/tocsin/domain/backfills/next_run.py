@@ -84,7 +84,7 @@ def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedN
         # Its user was warned only of the calls that were uncertain before the request.
         is_new = (call.finished_at or 0) > backfill.created_at
         return backfill.repair or (is_new and not backfill.all)
-    if period.state is PeriodState.WAIVED:
+    if period.state is PeriodState.WAIVED or period.reason is Cause.HISTORY_EXPIRED:
         return not backfill.all
     if period.state is not PeriodState.DONE or (success := period.decided_by) is None:
         return False
@@ -126,14 +126,14 @@ def _build_run(
         context = update_context(
             with_nominal_time(None, job.spec.schedule, key.time)
             if before is None
-            else repeat_context(before, period),
+            else repeat_context(job, before, period),
             params=backfill.params,
             since=None,
             partial=bool(backfill.variant),
             for_children=backfill.for_children,
         )
     else:
-        context = repeat_context(before, period)
+        context = repeat_context(job, before, period)
         if not before.is_custom:  # Its window would include those of the periods before it.
             context = update_context(context, since=None)
     if checked:

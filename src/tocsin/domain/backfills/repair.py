@@ -151,7 +151,7 @@ class _Planner:
             node.waits = is_future or job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}
         else:
             node.advice = self._find_obstacle(job, period)
-            if node.advice is None and needs_parents(job, period):
+            if needs_parents(job, period):
                 self._add_parents(node)
         key = period.key._replace(variant="")
         for child in self._followers[job.id] if job.spec.schedule.is_on_demand else ():
@@ -169,6 +169,9 @@ class _Planner:
             return "Resume the job, and repair again."
         if job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}:
             return f"The job is {job.status.value} and no longer runs."
+        schedule = job.spec.schedule
+        if schedule.is_once and period.key.is_regular and not schedule.fires_at(period.key.time):
+            return f"The job's only run has moved. For this time too, {_how_to_run(job, period)}."
         if period.reason is Cause.NOT_STARTED and not job.spec.after:
             return "The job never ran for this period."
         if (
@@ -185,7 +188,9 @@ class _Planner:
         if any(check.standing is Standing.NOT_NEEDED for check in checked):
             return
         if period.reason is Cause.NOT_STARTED and checked[0].standing is Standing.MET:
-            node.advice = "The job was not started for this period, and Tocsin cannot start it now."
+            node.advice = node.advice or (
+                "The job was not started for this period, and Tocsin cannot start it now."
+            )
         for check in checked:
             if check.standing is Standing.MET:
                 continue
@@ -196,7 +201,7 @@ class _Planner:
             if check.standing is not Standing.BLOCKED and period.state is not PeriodState.OPEN:
                 node.waits = True  # A repair that awaited it would keep others from starting.
             elif check.standing is not Standing.PENDING:
-                node.advice = _describe_block(node, check.need)
+                node.advice = node.advice or _describe_block(node, check.need)
 
     def _find_needed(self, check: CheckedNeed) -> Iterator[tuple[Job, Period]]:
         """Yield the periods whose success would meet a need."""

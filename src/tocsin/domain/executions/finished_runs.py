@@ -41,6 +41,8 @@ class Outcomes:
         """Runs without a result, after which their job must succeed by a deadline."""
         self.missed: dict[str, Execution] = {}
         self.purged: dict[str, Execution] = {}
+        self.replaced: dict[str, Execution] = {}
+        """Calls that a newer run has aborted."""
         self.waited: list[Execution] = []
         """Other runs that ended after a wait for parents."""
         by_minute, results = self.counts, self.results
@@ -66,6 +68,8 @@ class Outcomes:
                 self._add_without_result(run)
 
     def _add_without_result(self, run: Execution) -> None:
+        if run.reason is Reason.REPLACED and run.owner is not None:
+            self.replaced[run.job_id] = run
         if run.reason is Reason.PURGED:
             self.purged[run.job_id] = run
         elif is_miss(run):

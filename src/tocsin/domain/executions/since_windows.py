@@ -75,11 +75,14 @@ def covered_window(execution: Execution) -> tuple[Millis, Millis] | None:
     return context.since, execution.logical_time
 
 
-def window_includes(run: Execution, time: Millis) -> bool:
-    """Whether a run's window includes the usual work of another period."""
+def window_includes(run: Execution, time: Millis, *, was_released: bool = False) -> bool:
+    """Whether a run's window includes the usual work of another period.
+
+    Windows before format 5 did not check parents. They include a period that ``was_released``.
+    """
     context = run.context or NO_CONTEXT
     if context.since is None or run.is_custom or not context.since < time <= run.logical_time:
         return False
     if context.covers is None:
-        return context.wait is None
+        return context.wait is None or was_released
     return includes_time(context.covers, time)

@@ -61,7 +61,9 @@ def period_key(spec: JobSpec, run: Execution, first: Execution | None = None) ->
         return PeriodKey(time, trigger_id)
     if first.input is not None:
         return PeriodKey(time, variant=first.retry_of or first.id)
-    return PeriodKey(time, variant=params_variant(spec, (first.context or NO_CONTEXT).params))
+    # The run stays custom even if an edit has since made its parameters the defaults.
+    variant = params_variant(spec, (first.context or NO_CONTEXT).params)
+    return PeriodKey(time, variant=variant or "custom")
 
 
 def group_by_period(spec: JobSpec, runs: Iterable[Execution]) -> dict[PeriodKey, list[Execution]]:

@@ -71,6 +71,8 @@ def check_parents(
             need = replace(before, name=need.name)
         elif origin is not None and not need.standby:
             need = _pair_inherited(reader, job, need, parent, (origin, key))
+        if need.since is not None and need.since == parent.last_period:
+            need = _pair_across_edit(reader, need, parent)
         same = before is not None and before.met and before.same_period(need)
         found = _check(reader, need, parent, was_met=same)
         flags = {
@@ -105,6 +107,16 @@ def _is_final(recorded: Need, parent: LinkedParent) -> bool:
     """Whether a need stays as recorded: rescheduling a job does not pair a due period anew."""
     was_due = (recorded.period or 0) <= (parent.rescheduled_at or -1)
     return recorded.after is not None or (was_due and isinstance(parent.subject, Job))
+
+
+def _pair_across_edit(reader: PeriodReader, need: Need, parent: LinkedParent) -> Need:
+    """Pair with a job's last period before an edit, unless that moved a later run into the past."""
+    if not isinstance(parent.subject, Job) or period_schedule(parent.subject) is None:
+        return need
+    moved = None if need.period is None else _load_period(reader, parent, need)
+    is_real = moved is not None and (bool(moved.runs) or moved.state is PeriodState.IN_PROGRESS)
+    is_later = is_real and (need.period or 0) > (need.since or 0)
+    return replace(need, period=need.period if is_later else need.since, since=None)
 
 
 def _pair_inherited(
@@ -142,7 +154,7 @@ def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: b
     period = None if need.period is None else _load_period(reader, parent, need)
     if period is not None and period.state is PeriodState.DONE:
         return CheckedNeed(need, parent, Standing.MET, period)
-    if period is None or (need.since is not None and not _is_real(parent, period)):
+    if period is None or need.since is not None:
         is_met = was_met or reader.has_result(parent, need) or _has_stood_in(reader, parent, need)
         return CheckedNeed(need, parent, Standing.MET if is_met else Standing.AWAITED)
     if period.state is PeriodState.UNKNOWN and (was_met or reader.has_result(parent, need)):
@@ -152,12 +164,6 @@ def _check(reader: PeriodReader, need: Need, parent: LinkedParent, *, was_met: b
     if period.state is PeriodState.IN_PROGRESS or _will_start(reader, parent, period):
         return CheckedNeed(need, parent, Standing.PENDING, period, period.check_at)
     return CheckedNeed(need, parent, Standing.BLOCKED, period)
-
-
-def _is_real(parent: LinkedParent, period: Period) -> bool:
-    """Whether a job has a period from before its last edit, which can move a run into the past."""
-    is_expected = period.state is PeriodState.IN_PROGRESS
-    return isinstance(parent.subject, Job) and (is_expected or bool(period.runs))
 
 
 def _load_period(reader: PeriodReader, parent: LinkedParent, need: Need) -> Period | None:

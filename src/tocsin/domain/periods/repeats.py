@@ -6,7 +6,12 @@ from typing import NamedTuple
 
 from tocsin.domain.claims.misfire_and_overlap import fire_times_until, range_matches_schedule
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
-from tocsin.domain.executions.run_context import NO_CONTEXT, RunContext, update_context
+from tocsin.domain.executions.run_context import (
+    NO_CONTEXT,
+    RunContext,
+    update_context,
+    with_nominal_time,
+)
 from tocsin.domain.executions.since_windows import window_includes
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
@@ -96,9 +101,12 @@ def find_duplicate_run(before: Execution, period: Period) -> Execution | None:
     return run if run is not None and is_later and run.id != before.retry_of else None
 
 
-def repeat_context(before: Execution, period: Period) -> RunContext | None:
+def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | None:
     """Return what a new run of a period keeps from an earlier one."""
     context, key = before.context or NO_CONTEXT, period.key
+    if before.skipped_count and before.logical_time != key.time:  # A range has its first one's.
+        unmoved = update_context(context, nominal_time=None)
+        context = with_nominal_time(unmoved, job.spec.schedule, key.time) or NO_CONTEXT
     return update_context(
         context,
         wait=None,

@@ -139,7 +139,7 @@ def _find_undone_state(
     evidence: Evidence,
 ) -> tuple[PeriodState, Cause | Reason, Execution | None]:
     """``later`` are the runs since the last success, newest first."""
-    if doubtful := next((run for run in later if _has_unknown_outcome(job, run)), None):
+    if doubtful := next((run for run in later if has_unknown_outcome(job, run)), None):
         return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, doubtful
 
     # Without its first run, only a failure proves that no deleted success still counts.
@@ -189,7 +189,7 @@ def has_given_up(job: Job, run: Execution) -> bool:
     return not run.live and run.reason in {Reason.EXPIRED, Reason.UPSTREAM}
 
 
-def _has_unknown_outcome(job: Job, run: Execution) -> bool:
+def has_unknown_outcome(job: Job, run: Execution) -> bool:
     """Whether a call that must not be repeated may have done its work."""
     if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE:
         return False

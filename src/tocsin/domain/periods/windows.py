@@ -9,7 +9,7 @@ from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import list_newest_times
-from tocsin.domain.periods.parents import Standing, check_parents
+from tocsin.domain.periods.parents import Standing, check_period
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.series import pack_times
 
@@ -22,12 +22,18 @@ def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Exec
     context = run.context or NO_CONTEXT
     if context.since is None or context.covers is not None or run.is_custom:
         return run
-    done = []
+    first, last = context.since + 1, run.logical_time - 1
+    times, blocked = set(), set()
     with suppress(ValueError):  # An unknown time zone must not fail the claims of other jobs.
-        times = list_newest_times(
-            job.spec.schedule, context.since + 1, run.logical_time - 1, MAX_COVERED
-        )
-        for key, period in reader.load_periods(job, list(map(PeriodKey, times))).items():
-            checked = check_parents(reader, job, key, None, period.needs)
-            done += [key.time] * all(check.standing is Standing.MET for check in checked)
-    return replace(run, context=update_context(context, covers=pack_times(done)))
+        keys = set(map(PeriodKey, list_newest_times(job.spec.schedule, first, last, MAX_COVERED)))
+        if first <= last:
+            keys |= reader.find_keys(job, first, last, limit=MAX_COVERED, unsettled=True).keys
+        for key, period in reader.load_periods(
+            job, [key for key in keys if not key.variant]
+        ).items():
+            if any(
+                check.standing is not Standing.MET for check in check_period(reader, job, period)
+            ):
+                blocked.add(key.time)
+            times.add(key.time)
+    return replace(run, context=update_context(context, covers=pack_times(sorted(times - blocked))))

@@ -68,7 +68,7 @@ def accepts_params(job: Job, run: Execution) -> bool:
 def retry_context(repeat: Repeat, job: Job) -> RunContext | None:
     """Return what a retry keeps; raises ``Conflict`` if the job rejects its parameters."""
     params = _read_params(job, repeat.execution)
-    return update_context(repeat_context(*repeat), params=params or None)
+    return update_context(repeat_context(job, *repeat), params=params or None)
 
 
 def _read_params(job: Job, run: Execution) -> dict[str, str]:

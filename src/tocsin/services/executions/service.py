@@ -23,13 +23,14 @@ from tocsin.domain.executions.model import (
     TriggerKind,
 )
 from tocsin.domain.executions.output import OutputChunk
-from tocsin.domain.executions.run_context import with_nominal_time
+from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.formats import PAST_TRIGGER, SUPERSESSION
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import needs_parents
+from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.repeats import (
     Repeat,
     find_covering_run,
@@ -45,7 +46,7 @@ from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import describe_trigger, manual_execution, retry_context
-from tocsin.services.executions.trigger_times import read_past_time
+from tocsin.services.executions.trigger_times import name_period
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.parameters import read_values
 from tocsin.services.jobs.schemas import TriggerIn
@@ -238,24 +239,21 @@ class ExecutionService(AuditedService[_Store]):
         )
         salt = self._new_id() if key is None else key
         execution = manual_execution(job, TriggerKind.MANUAL, salt, now, body, params=params)
-        named = None
-        if (text := request.get("fire_time")) is not None:
-            past = await self._store.read_periods(
-                lambda reader: read_past_time(reader, job, text), now=now
+        text, named = request.get("fire_time"), None
+        warnings: Sequence[str] = ()
+        if text is not None or not job.spec.schedule.is_on_demand:
+            execution, warnings = await self._store.read_periods(
+                partial(_place_trigger, job, execution, text), now=now
             )
+        if text is not None:
             guard = await UpgradeGuard.load(self._store, now)
             guard.require([PAST_TRIGGER])
-            context = with_nominal_time(execution.context, job.spec.schedule, past)
-            execution = replace(execution, original_fire_time=past, context=context)
             if not execution.is_custom:
-                named = NamedPeriod(key=PeriodKey(past), supersede_as=_superseded(guard))
+                named = NamedPeriod(
+                    key=PeriodKey(execution.logical_time), supersede_as=_superseded(guard)
+                )
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
-        warnings: Sequence[str] = ()
-        if named or not job.spec.schedule.is_on_demand:
-            warnings = await self._store.read_periods(
-                lambda reader: warn_of_trigger(reader, job, execution), now=now
-            )
         stored = await self._store_execution(job, execution, keyed, now, entry, period=named)
         return stored if stored.replayed else replace(stored, warnings=warnings)
 
@@ -315,6 +313,9 @@ class ExecutionService(AuditedService[_Store]):
             )
         else:
             check = NamedPeriod(key=period.key, find_duplicate=find_covering_run)
+            if not before.is_custom:  # A part of its window may have been done since.
+                context = update_context(execution.context, since=None)
+                execution = replace(execution, context=context)
             if needs_parents(job, period):
                 execution = await_parents(execution, now, period.needs)
         entry = self._audit_entry(
@@ -406,6 +407,15 @@ class ExecutionService(AuditedService[_Store]):
         if view.job.status is JobStatus.DELETED:
             raise NotFound(f"job {view.job.name!r} was deleted; only its history remains")
         return view
+
+
+def _place_trigger(
+    job: Job, run: Execution, fire_time: str | None, reader: PeriodReader
+) -> tuple[Execution, list[str]]:
+    """Return a triggered run in the period that ``fire_time`` names, and the warnings about it."""
+    if fire_time is not None:
+        run = name_period(reader, job, run, fire_time)
+    return run, warn_of_trigger(reader, job, run)
 
 
 def _admit(execution: Execution, job: Job, live: LiveCounts) -> OverlapDecision:

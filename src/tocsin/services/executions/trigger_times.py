@@ -1,9 +1,13 @@
 """The time that a trigger runs a job for (``--for``)."""
 
+from dataclasses import replace
+
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.executions.model import Reason, TriggerKind
+from tocsin.domain.executions.model import Execution, Reason, TriggerKind
+from tocsin.domain.executions.run_context import update_context, with_nominal_time
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.nominal_times import moved_time, nominal_schedule
@@ -14,7 +18,15 @@ _FIELD = "fire_time"
 _RUNS_READ = 100
 
 
-def read_past_time(reader: PeriodReader, job: Job, text: str) -> Millis:
+def name_period(reader: PeriodReader, job: Job, run: Execution, text: str) -> Execution:
+    """Return a run as one for the period that a text names; raises ``InvalidInput`` if invalid."""
+    key = PeriodKey(_read_past_time(reader, job, text))
+    origin = reader.load_periods(job, [key])[key].origin
+    context = with_nominal_time(run.context, job.spec.schedule, key.time)
+    return replace(run, original_fire_time=key.time, context=update_context(context, origin=origin))
+
+
+def _read_past_time(reader: PeriodReader, job: Job, text: str) -> Millis:
     """Return the instant that a text names; raises ``InvalidInput`` unless it has passed.
 
     A date stands for the job's scheduled time on that day, or else for the one that was moved from

@@ -15,6 +15,7 @@ from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.finished_runs import Outcomes, Streaks
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.store.sql.alerts.job_deadlines import add_lost_periods
 from tocsin.store.sql.alerts.recoveries import (
     end_alerts_of_waits,
@@ -31,6 +32,7 @@ from tocsin.store.sql.alerts.signals import (
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import JobHealth
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.jobs.tables import health
 
 
@@ -47,6 +49,10 @@ def update_job_health(
     if ended.lost:
         add_lost_periods(tx.conn, ended.lost)
         add_signals(tx, [miss_signal(ended.missed[job_id]) for job_id in sorted(ended.missed)])
+    if replaced := ended.replaced:
+        jobs = load_jobs_by_id(tx.conn, tx.statements, tx.cache, replaced)
+        uncertain = [key for key in sorted(jobs) if has_unknown_outcome(jobs[key], replaced[key])]
+        add_signals(tx, [miss_signal(replaced[job_id]) for job_id in uncertain])
 
 
 def _record_results(

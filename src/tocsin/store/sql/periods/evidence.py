@@ -93,10 +93,12 @@ def _add_windows(
     for key in usual:
         start = bisect_left(ends, key.time)
         own = {run.id for run in evidence[key].runs}
+        waits = (run.parent_wait for run in evidence[key].runs)
+        was_released = any(wait and wait.needs and not wait.unmet for wait in waits)
         found = [
             run
             for run in windows[start : start + 2 * WINDOWS_READ]
-            if run.id not in own and window_includes(run, key.time)
+            if run.id not in own and window_includes(run, key.time, was_released=was_released)
         ]
         evidence[key] = replace(evidence[key], windows=found)
 

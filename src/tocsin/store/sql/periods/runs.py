@@ -25,6 +25,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, min_id_at_time
+from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.planner_hints import Likely
 from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, executions
 
@@ -57,7 +58,11 @@ _FIRST_RUNS = _IN_RANGE.where(_run.original_fire_time.is_(None))
 _RERUNS_IN_RANGE = _RERUNS.where(
     _run.original_fire_time.between(bindparam("first"), bindparam("last"))
 )
-_MAY_COVER = or_(_SUCCEEDED, text(LIVE)), _run.context.is_not(None)
+_MAY_COVER = (
+    or_(_SUCCEEDED, text(LIVE)),
+    _run.context.is_not(None),
+    ~json_equals(_run.context, "partial", value=True),
+)
 _WINDOWS = (
     _FIRST_RUNS.where(*_MAY_COVER).order_by(_run.id).limit(WINDOWS_READ),
     _RERUNS_IN_RANGE.where(*_MAY_COVER).order_by(_run.original_fire_time).limit(WINDOWS_READ),

@@ -1,0 +1,113 @@
+"""A repair or retry of a job with ``{{ since }}`` loads no time twice."""
+
+import asyncio
+from itertools import pairwise
+
+from tests.simulation.alerts.clock import from_rfc3339
+from tests.simulation.periods.site import story
+from tests.simulation.periods.world import STEP, short
+from tocsin.store.sql.executions import since_windows
+
+NIGHTLY = "0 1 * * *"
+NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00"]
+NIGHT = NIGHTS[0]
+WINDOW = "?since={{ since }}"
+CUSTOMER = {"customer": {"default": "all"}}
+
+
+def _windows(site, job):
+    """Return the windows of the successful calls that did a job's usual work."""
+    return sorted(
+        (short(from_rfc3339(call.query["since"])), short(call.fire_time))
+        for call in site.received
+        if call.job == job and call.succeeded and call.query.get("customer", "all") == "all"
+    )
+
+
+def _assert_no_time_is_loaded_twice(site, job):
+    windows = _windows(site, job)
+    assert windows
+    assert all(end <= start for (_, end), (start, _) in pairwise(windows)), windows
+
+
+@story
+async def test_the_window_of_an_unscheduled_child_does_its_earlier_periods(site):
+    await site.add_job("import")
+    await site.add_job("index", after=["import"], query=WINDOW)
+    await site.trigger("import")
+    site.failures["index"] = 1
+    for _ in range(2):
+        await site.trigger("import")
+    await site.repair("import")
+    _assert_no_time_is_loaded_twice(site, "index")
+
+
+@story
+async def test_the_window_of_a_child_does_its_failed_trigger(site):
+    await site.add_job("load", NIGHTLY)
+    await site.add_job("sync", after=["load"], query=WINDOW)
+    await site.visit(NIGHT, "01-12T12:00")
+    site.failures["sync"] = 1
+    await site.trigger("sync")
+    await site.visit(NIGHTS[1])
+    await site.repair("load")
+    _assert_no_time_is_loaded_twice(site, "sync")
+
+
+@story
+async def test_the_window_of_a_child_does_a_period_of_its_earlier_schedule(site):
+    await site.add_job("load", NIGHTLY)
+    await site.add_job("sync", after=["load"], query=WINDOW)
+    site.failures["sync"] = 1
+    await site.visit(NIGHT)
+    await site.edit("load", schedule={"cron": "30 0 * * *"})
+    await site.visit("01-13T00:30")
+    await site.repair("load")
+    _assert_no_time_is_loaded_twice(site, "sync")
+
+
+@story
+async def test_a_bulk_retry_leaves_out_the_part_of_its_window_that_is_done(site):
+    await site.add_job("sync", NIGHTLY, query=WINDOW)
+    site.failures["sync"] = 2
+    await site.visit(*NIGHTS[:2])
+    await site.trigger("sync", "2027-01-12")
+    await site.retry_all()
+    _assert_no_time_is_loaded_twice(site, "sync")
+
+
+@story
+async def test_a_window_does_a_period_after_many_custom_runs(site):
+    query = WINDOW + "&customer={{ param.customer }}"
+    await site.add_job("sync", NIGHTLY, query=query, params=CUSTOMER)
+    site.failures["sync"] = 1
+    await site.visit(NIGHT)
+    for customer in range(20):
+        await site.post("/jobs/sync/trigger", {"params": {"customer": str(customer)}})
+    await asyncio.sleep(STEP)
+    await site.visit(NIGHTS[1])
+    await site.repair("sync")
+    _assert_no_time_is_loaded_twice(site, "sync")
+
+
+@story
+async def test_an_incident_retry_of_a_child_loads_no_time_twice_after_it_gave_up(site):
+    await site.add_job("load", NIGHTLY)
+    await site.add_job("sync", after=["load"], query=WINDOW, wait="10s")
+    site.failures["load"] = 3
+    await site.visit(*NIGHTS)
+    await site.retry_incident()
+    await asyncio.sleep(STEP)
+    _assert_no_time_is_loaded_twice(site, "sync")
+
+
+@story
+async def test_a_window_of_the_released_version_does_the_periods_inside_it(site, monkeypatch):
+    await site.add_job("load", NIGHTLY)
+    await site.add_job("sync", after=["load"], query=WINDOW)
+    site.failures["sync"] = 1
+    with monkeypatch.context() as patch:  # Format 4 does not record `covers`.
+        patch.setattr(since_windows, "bind_covered_periods", lambda _reader, run, _job: run)
+        await site.visit(*NIGHTS[:2])
+    await site.repair("load")
+    _assert_no_time_is_loaded_twice(site, "sync")
