@@ -65,7 +65,7 @@ def cluster(
 ) -> Iterator[Cluster]:
     """A ready node on a copy of the history; ``options`` are those of ``Bench.cluster``."""
     past = history(bench, days)
-    template = _on_postgres(bench, past) if postgres else past.file
+    template = copy_to_postgres(bench, past) if postgres else past.file
     env = {"TOCSIN_RETENTION": past.retention() if deleting else f"{days + 2}d"}
     with bench.cluster(postgres=postgres, template=template, env=env, **options) as started:
         yield started
@@ -89,7 +89,7 @@ def _build(bench: Bench, days: int) -> History:
             _copy_executions(db, first, days * DAY - MINUTE, count)
             apart = MINUTE * max(1, days * DAY // MINUTE // count)
             db.execute(
-                f"{_numbers(days * DAY // apart)} INSERT INTO tallies SELECT "
+                f"{numbers(days * DAY // apart)} INSERT INTO tallies SELECT "
                 f"minute - (n + 1) * {apart}, node, data "
                 "FROM numbers, (SELECT * FROM tallies ORDER BY minute LIMIT 1)"
             )
@@ -132,7 +132,7 @@ def _copy_executions(db: sqlite3.Connection, first: int, span: int, count: int) 
     """Spread executions evenly over a span of time and over the jobs; every 49th has failed."""
     rows = db.execute("SELECT * FROM seeds ORDER BY state")
     columns = [column[0] for column in rows.description]
-    failed, succeeded = (_shifted(dict(zip(columns, row, strict=True))) for row in rows)
+    failed, succeeded = (shifted(dict(zip(columns, row, strict=True))) for row in rows)
     values = {name: f"iif(n % 49, {succeeded[name]}, {failed[name]})" for name in columns} | {
         "id": "printf('%08x-%04x-8000-8000-%012x', at >> 16, at & 65535, n)",
         "job_id": "owners.id",
@@ -140,13 +140,13 @@ def _copy_executions(db: sqlite3.Connection, first: int, span: int, count: int) 
         "trigger": "'schedule'",
     }
     db.execute(
-        f"{_numbers(count)} INSERT INTO executions SELECT {', '.join(values.values())} "
+        f"{numbers(count)} INSERT INTO executions SELECT {', '.join(values.values())} "
         f"FROM (SELECT n, {first} + n * {span} / {max(count, 1)} AS at FROM numbers) "
         f"CROSS JOIN owners ON owners.rowid = 1 + n % {JOBS}"
     )
 
 
-def _shifted(row: Mapping[str, Any]) -> dict[str, str]:
+def shifted(row: Mapping[str, Any]) -> dict[str, str]:
     """SQL for each value of a row, with all instants moved so that its fire time is ``at``."""
 
     def moved(instant: int) -> str:
@@ -166,12 +166,13 @@ def _shifted(row: Mapping[str, Any]) -> dict[str, str]:
     return {name: sql(value) for name, value in row.items()}
 
 
-def _numbers(count: int) -> str:
+def numbers(count: int) -> str:
+    """SQL for a table ``numbers`` with so many rows."""
     rows = f"SELECT 0 UNION ALL SELECT n + 1 FROM numbers LIMIT {count}"
     return f"WITH RECURSIVE numbers(n) AS ({rows})"
 
 
-def _on_postgres(bench: Bench, past: History) -> str:
+def copy_to_postgres(bench: Bench, past: History) -> str:
     """The name of a template database with this history."""
     key = (past.file, bench.server.port)
     if key not in bench.built:
