@@ -75,8 +75,9 @@ async def test_a_hidden_child_is_not_in_a_backfill_or_a_replayed_repair(gate):
     listed = await client.get(f"{JOBS}/dump/backfills")
     cancelled = await client.post(f"{JOBS}/dump/backfills:cancel")
     assert "mail" not in replayed.text
-    for backfill in (*listed.json()["items"], cancelled.json()):
-        assert [child["job_name"] for child in backfill["children"]] == ["purge"]
+    (backfill,) = listed.json()["items"]
+    assert [child["job_name"] for child in backfill["children"]] == ["purge"]
+    assert (cancelled.status_code, "mail" in cancelled.text) == (403, False)
 
 
 async def test_a_job_of_the_same_name_in_another_namespace_has_its_own_periods(gate):

@@ -142,7 +142,7 @@ def _add_surroundings(
 def _find_rescheduled(conn: Connection, job: Job, times: Sequence[Millis]) -> set[Millis]:
     """Return the times that the schedule no longer has, and those next to a run for such a time."""
     schedule = job.spec.schedule
-    found = {time for time in times if not schedule.fires_at(time)}
+    found = {time for time in times if time >= job.created_at and not schedule.fires_at(time)}
     for run in _load_neighbours(conn, job, times):
         if not schedule.fires_at(run.fire_time):
             found.add(schedule.next_after(run.fire_time) or 0)
