@@ -188,6 +188,7 @@ async def test_removing_a_runner_needs_the_permissions_to_delete_its_jobs(chains
     await chains.api.ask("DELETE", f"{JOBS}/hidden-after-runner", status=204)
     admin = await chains.server.of(role="admin", actions=["admin"])
     await refusal(admin.delete(f"{API}/runners/db-1"))
+    await refusal(admin.patch(f"{API}/runners/db-1", json={"allow_schedules": False}))
     await chains.api.ask("DELETE", f"{API}/runners/db-1", status=204)
     assert "db-1.backup" in await chains.audited("job.delete")
 
@@ -229,6 +230,7 @@ async def test_a_downstream_backfill_is_started_and_cancelled_for_each_job(chain
     assert set((await chains.api.get(path))["items"][0]["downstream"]) == via.keys()
 
     await refusal(operator.post(f"{path}:cancel"))
+    await refusal(operator.post(f"{JOBS}/load/cancel"))
     await chains.api.ask("POST", f"{path}:cancel")
     assert await chains.audited("job.cancel_backfill") == {"load": None, **via}
 

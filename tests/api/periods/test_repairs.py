@@ -86,6 +86,13 @@ async def test_requests_with_one_idempotency_key_start_one_repair(chain):
     assert "Idempotency-Key" in (await request(422, to="2027-01-13")).text
 
 
+async def test_a_replayed_repair_still_lists_what_needs_a_decision(chain):
+    await post(chain, f"{JOBS}/mail/pause")
+    once = {"headers": {"Idempotency-Key": "monday"}}
+    first, replayed = [await post(chain, REPAIRS, 202, **once) for _ in range(2)]
+    assert replayed["remaining_total"] == first["remaining_total"] > 0
+
+
 async def test_a_running_backfill_of_one_job_refuses_the_whole_repair(chain):
     await post(chain, f"{JOBS}/mail/backfills", 202, json={"from": "2027-01-10"})
     refusal = await post(chain, REPAIRS, 409)

@@ -147,15 +147,16 @@ class BackfillService(AuditedService[_Store]):
 
     async def preview_repair(self, ref: str, data: object) -> RequestedRepair:
         """Return what ``repair`` would run and leave, or its error."""
-        return RequestedRepair(plan=await self._plan_repair((await self._get_job(ref)).job, data))
+        plan = await self._plan_repair((await self._get_job(ref)).job, data)
+        return RequestedRepair(plan=self._require_reach(plan))
 
     async def repair(self, ref: str, data: object, *, key: str | None = None) -> RequestedRepair:
         """Store a backfill for each job with periods to repair; raises like ``start``."""
         job, now = (await self._get_job(ref)).job, self._now()
         keyed = IdempotencyKey.for_request(job.namespace, f"jobs.repair:{job.id}", key, data)
         if earlier := await self._find_earlier(keyed):
-            return await self._replay_repair(earlier)
-        plan = await self._plan_repair(job, data)
+            return await self._replay_repair(earlier, await self._plan_repair(job, data))
+        plan = self._require_reach(await self._plan_repair(job, data))
         if not plan.steps:
             return RequestedRepair(plan=plan)
         (await UpgradeGuard.load(self._store, now)).require([REPAIR])
@@ -174,7 +175,7 @@ class BackfillService(AuditedService[_Store]):
         ]
         stored = await self._add(backfills, plan.steps, keyed, entries)
         if stored[0].id != backfills[0].id:
-            return await self._replay_repair(stored)
+            return await self._replay_repair(stored, plan)
         return RequestedRepair(
             plan=plan, backfills={backfill.job_id: backfill for backfill in stored}
         )
@@ -191,8 +192,7 @@ class BackfillService(AuditedService[_Store]):
         """
         job = (await self._get_job(ref)).job
         entry = self._new_audit_entry("job.cancel_backfill", _audit_subject(job))
-        followers = await self._list_running_followers(job)
-        audit = [entry, *IndirectChanges.of(self).review_action(entry.action, followers, job)]
+        audit = [entry, *await IndirectChanges.of(self).review_end_of_backfill(job)]
         found, ended = await self._store.cancel_backfills(job.id, now=self._now(), audit=audit)
         if ended:
             self._bus.publish(ExecutionsChanged(executions=ended))
@@ -200,13 +200,6 @@ class BackfillService(AuditedService[_Store]):
             if one.dismissed:
                 return await self._add_children(one)
         raise Conflict(f"job {job.name!r} has no running backfill", code="no_backfill")
-
-    async def _list_running_followers(self, job: Job) -> list[Job]:
-        """List the jobs whose backfills end when the running one of a job is cancelled."""
-        newest = await self._store.list_backfills(job.id, 1)
-        ids = [key for backfill in newest if backfill.running for key in backfill.downstream_ids]
-        running = [child.job_id for child in await self._store.get_backfills(ids) if child.running]
-        return list((await self._store.get_jobs(running)).values())
 
     async def _get_job(self, ref: str) -> JobView:
         return await self._executions.with_scope(self._scope).get_job(ref)
@@ -255,11 +248,17 @@ class BackfillService(AuditedService[_Store]):
             backfill = replace(backfill, downstream=tuple(job.name for job, _ in children))
         return BackfillView(backfill=backfill, children=children)
 
-    async def _replay_repair(self, backfills: Sequence[Backfill]) -> RequestedRepair:
+    async def _replay_repair(
+        self, backfills: Sequence[Backfill], present: RepairPlan
+    ) -> RequestedRepair:
+        """Return the steps of an earlier request, with what needs a decision at ``present``."""
+        leftovers = [
+            leftover for leftover in present.leftovers if self._scope.can_see(leftover.job)
+        ]
         pairs = await self._with_jobs(backfills)
         steps = [Selection(job=job, scheduled=(), wanted=()) for job, _ in pairs]
         return RequestedRepair(
-            plan=RepairPlan(steps=steps, leftovers=()),
+            plan=RepairPlan(steps=steps, leftovers=leftovers, more=present.more),
             backfills={job.id: backfill for job, backfill in pairs},
             replayed=True,
         )
@@ -338,9 +337,11 @@ class BackfillService(AuditedService[_Store]):
         first, last = read_range(
             fields.get("from"), fields.get("to"), job.spec.schedule.timezone, now
         )
-        plan = await self._store.read_periods(
+        return await self._store.read_periods(
             lambda reader: plan_repair(reader, job, first, last, accepts_params), now=now
         )
+
+    def _require_reach(self, plan: RepairPlan) -> RepairPlan:
         for affected in (item.job for items in (plan.steps, plan.leftovers) for item in items):
             require_reach(self._scope, affected)
         return plan

@@ -22,6 +22,7 @@ from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import may_maintain
 from tocsin.store.port import (
     AuditStore,
+    BackfillReader,
     ChildReader,
     DocumentStore,
     JobStore,
@@ -35,7 +36,13 @@ JOBS_PER_READ = 500
 
 
 class IndirectChangeStore(
-    AuditStore, ChildReader, DocumentStore, JobStore, MonitorDefinitionStore, Protocol
+    AuditStore,
+    BackfillReader,
+    ChildReader,
+    DocumentStore,
+    JobStore,
+    MonitorDefinitionStore,
+    Protocol,
 ):
     """What the search for the affected resources needs."""
 
@@ -91,6 +98,16 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             return []
         started = trace_success(job, await self._store.list_followers(job))
         return self.review_action("job.trigger", started, job)
+
+    async def review_end_of_backfill(self, job: Job) -> list[AuditEntry]:
+        """Review the end of a job's running backfill, which ends those that follow it."""
+        newest = await self._store.list_backfills(job.id, 1)
+        ids = [key for backfill in newest if backfill.running for key in backfill.downstream_ids]
+        if not ids:
+            return []
+        running = [child.job_id for child in await self._store.get_backfills(ids) if child.running]
+        followers = await self._store.get_jobs(running)
+        return self.review_action("job.cancel_backfill", followers.values(), job)
 
     async def review_edit(
         self, before: Job | Monitor, after: Job | Monitor, limits: LimitCache

@@ -55,6 +55,7 @@ from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import (
     AuditStore,
+    BackfillReader,
     CancellationStore,
     ChildReader,
     DocumentStore,
@@ -89,6 +90,7 @@ Decider: TypeAlias = Callable[[JobView, Millis], Awaitable[JobChange | None]]
 
 class _Store(
     AuditStore,
+    BackfillReader,
     CancellationStore,
     ChildReader,
     DocumentStore,
@@ -455,9 +457,10 @@ class JobService(AuditedService[_Store]):
         if change is None:
             await self._record_note(action, _audit_subject(view.job))
             return view
-        indirect = await IndirectChanges.of(self).review_edit(
-            view.job, change.job, self.namespace_limits
-        )
+        reviewer = IndirectChanges.of(self)
+        indirect = await reviewer.review_edit(view.job, change.job, self.namespace_limits)
+        if change.job.status is JobStatus.CANCELLED:
+            indirect += await reviewer.review_end_of_backfill(view.job)
         now = self._now()
         stored: JobChange | None = change
 

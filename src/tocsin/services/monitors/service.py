@@ -38,6 +38,7 @@ from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
 from tocsin.store.port import (
     AuditStore,
+    BackfillReader,
     ChildReader,
     DocumentStore,
     JobStore,
@@ -53,6 +54,7 @@ Decision: TypeAlias = Callable[[MonitorWithState, Millis], tuple[Monitor, Monito
 
 class _Store(
     AuditStore,
+    BackfillReader,
     ChildReader,
     DocumentStore,
     JobStore,

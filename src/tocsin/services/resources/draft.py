@@ -10,6 +10,7 @@ from typing import NoReturn, Protocol
 
 from typing_extensions import override
 
+from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
 from tocsin.domain.executions.model import Execution
@@ -24,6 +25,7 @@ from tocsin.services.common.documents import ConfigurationStore
 from tocsin.services.secrets.cache import DecryptedSecret, Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import (
+    BackfillReader,
     CancellationStore,
     ChildReader,
     CreateOutcome,
@@ -54,6 +56,7 @@ from tocsin.store.port.monitors import (
 
 
 class ResourceStore(
+    BackfillReader,
     ConfigurationStore,
     CancellationStore,
     ChildReader,
@@ -239,6 +242,14 @@ class DraftStore:
             if job.status is not JobStatus.DELETED and link in job.spec.after:
                 followers.append(Follower(job, parent_id, job.spec.after.index(link)))
         return followers
+
+    async def get_backfills(self, ids: Sequence[str]) -> Sequence[Backfill]:
+        """Return stored backfills, which a draft never changes."""
+        return await self._store.get_backfills(ids)
+
+    async def list_backfills(self, job_id: str, limit: int) -> Sequence[Backfill]:
+        """List a job's stored backfills."""
+        return await self._store.list_backfills(job_id, limit)
 
     def _write_job(self, job: Job) -> None:
         self._written_jobs[job.name] = job

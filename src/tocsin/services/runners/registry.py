@@ -150,6 +150,8 @@ class RunnerService(AuditedService[_Store]):
             if not before.allow_schedules:
                 require_right_to_allow(self._scope, fields)
                 await require_format(self._store, self._now(), "runner", fields, {})
+            elif not wanted.allow_schedules:
+                await self._schedules.require_reach(before, self._scope)
             await self._require_exclusive_names(wanted)
             after = await self._store.change_runner(
                 before.namespace,

@@ -24,6 +24,7 @@ from tocsin.domain.runners.model import Runner
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.jobs.dependencies import parents_first
+from tocsin.services.jobs.indirect_changes import require_reach
 from tocsin.services.jobs.runner_managed import managed_job_name, may_maintain
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, Result, UpsertedJob
@@ -132,6 +133,13 @@ class ScheduleService:
             await jobs.delete(job_id)
         else:
             await jobs.retire(job_id)
+
+    async def require_reach(self, runner: Runner, scope: CallerScope) -> None:
+        """Raise ``Forbidden`` unless a caller could edit each of a runner's jobs."""
+        for view in await _list_jobs(
+            self._jobs.with_scope(replace(scope, grant=UNLIMITED)), runner
+        ):
+            require_reach(scope, view.job, edit=True)
 
     async def release_jobs(self, runner: Runner, scope: CallerScope) -> None:
         """Make ordinary jobs of those of a runner that may no longer maintain them."""

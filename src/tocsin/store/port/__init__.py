@@ -16,7 +16,7 @@ from typing import Protocol
 from tocsin.domain.jobs.lifecycle import JobView, NewJob
 from tocsin.store.port.access import AccessStore, AuditQuery, AuditStore, KeyCount, KeyReader
 from tocsin.store.port.alerts import AlertStore, DeliveryStore, JobAlertStore
-from tocsin.store.port.backfills import BackfillStore
+from tocsin.store.port.backfills import BackfillReader, BackfillStore
 from tocsin.store.port.claims import (
     CancelCheck,
     Claim,
@@ -71,6 +71,7 @@ __all__ = [
     "AlertStore",
     "AuditQuery",
     "AuditStore",
+    "BackfillReader",
     "BackfillStore",
     "BucketCount",
     "BucketSample",

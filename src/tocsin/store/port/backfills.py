@@ -10,7 +10,17 @@ from tocsin.domain.instant import Millis
 from tocsin.store.port.idempotency_keys import IdempotentRequest
 
 
-class BackfillStore(Protocol):
+class BackfillReader(Protocol):
+    """The lookup of backfills."""
+
+    async def get_backfills(self, ids: Sequence[str]) -> Sequence[Backfill]:
+        """Return the backfills that exist, in the order of ``ids``."""
+
+    async def list_backfills(self, job_id: str, limit: int) -> Sequence[Backfill]:
+        """List a job's newest backfills, newest first."""
+
+
+class BackfillStore(BackfillReader, Protocol):
     """Storage for backfills.
 
     The transaction that ends an execution also applies its result to the job's open backfills.
@@ -29,12 +39,6 @@ class BackfillStore(Protocol):
         Returns the stored backfill. If its job or one of ``downstream`` has a running one, or the
         idempotency key was used, returns that other backfill and changes nothing.
         """
-
-    async def get_backfills(self, ids: Sequence[str]) -> Sequence[Backfill]:
-        """Return the backfills that exist, in the order of ``ids``."""
-
-    async def list_backfills(self, job_id: str, limit: int) -> Sequence[Backfill]:
-        """List a job's newest backfills, newest first."""
 
     async def list_open_backfills(self) -> Sequence[Backfill]:
         """List the backfills of all namespaces that are ``open``, newest first."""
