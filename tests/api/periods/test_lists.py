@@ -84,6 +84,14 @@ async def test_the_grid_is_the_same_from_each_job_and_pages_backwards(chain):
     ]
 
 
+async def test_the_grid_shows_a_missing_period_of_a_parent_if_a_child_needs_it(local):
+    await local.job("dump", "0 1 * * 1")  # Its last Monday was before its creation.
+    await local.job("purge", NIGHTLY, after=["dump"], wait="1h")
+    await run_night(local, 12)
+    grid = await local.api.get(f"{JOBS}/purge/periods:grid")
+    assert cells(grid) == {"dump": ["before_creation"], "purge": ["upstream"]}
+
+
 async def test_the_grid_has_monitors_and_leaves_out_distant_jobs(local, monkeypatch):
     await local.monitor("feed", schedule={"cron": NIGHTLY})
     await local.job("load", after=[{"monitor": "feed"}])

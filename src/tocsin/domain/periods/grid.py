@@ -9,6 +9,7 @@ from typing import NamedTuple, TypeAlias
 from msgspec.structs import replace
 
 from tocsin.domain.dependencies.pairing import LinkedParent, period_schedule
+from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
@@ -130,7 +131,12 @@ def _pair_parent(reader: PeriodReader, child: Job, cells: _Cells, parent: Linked
 
     keys = [cell and find_key(cell.period) for cell in cells]
     if isinstance(subject, Job):
-        return _fill(keys, reader.load_periods(subject, set(filter(None, keys)), for_children=True))
+        periods = reader.load_periods(subject, set(filter(None, keys)), for_children=True)
+        # A period without a run is shown too if it is the reason why the child's is not done.
+        return [
+            Cell(periods[key]) if key and _is_held_up(cell) else shown
+            for key, cell, shown in zip(keys, cells, _fill(keys, periods), strict=True)
+        ]
     found = load_monitor_periods(reader, parent, sorted({key.time for key in keys if key}))
     return _fill(keys, {period.key: period for period in found.values()})
 
@@ -174,6 +180,10 @@ def _urgency(period: Period) -> tuple[int, Millis]:
 
 def _fill(keys: Sequence[PeriodKey | None], periods: Mapping[PeriodKey, Period]) -> _Cells:
     return [Cell(periods[key]) if key and _is_shown(periods[key]) else None for key in keys]
+
+
+def _is_held_up(cell: Cell | None) -> bool:
+    return cell is not None and cell.period.reason in {Cause.BLOCKED, Reason.UPSTREAM}
 
 
 def _is_shown(period: Period) -> bool:
