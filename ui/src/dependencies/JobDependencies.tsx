@@ -2,17 +2,21 @@ import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { api, unwrap } from "../api/client";
 import { executionPageQuery, queryKeys } from "../api/queries";
-import type { JobOut } from "../api/schema";
+import type { GridRowOut, JobOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { statusDisplay } from "../lib/labels";
 import { periodOf } from "../lib/runs";
+import { count } from "../lib/text";
+import { countUnrepaired } from "../periods/grid";
+import { PeriodGrid } from "../periods/PeriodGrid";
+import { periodGridQuery } from "../periods/queries";
 import { ParentResults, WaitDeadline } from "./ParentWait";
 import { awaitsParents, parentPage } from "./parents";
 
 const WAITING_RUNS = 3;
 
-/** A job's parents and children, and its newest runs that wait. Nothing if it has neither. */
+/** A job's chain by periods, its waiting runs, parents and children. Nothing if it has neither. */
 export function JobDependencies({ job }: { job: JobOut }) {
   const { data } = useQuery({
     queryKey: [queryKeys.job, job.id, "dependencies", job.version],
@@ -22,10 +26,12 @@ export function JobDependencies({ job }: { job: JobOut }) {
       ),
   });
   const history = useQuery(executionPageQuery({ job: job.id, limit: 100 }));
+  const grid = useQuery(periodGridQuery(job.id)).data;
   if (!data || data.parents.length + data.children.length === 0) return null;
   const waiting = history.data?.items.filter(awaitsParents).slice(0, WAITING_RUNS) ?? [];
   return (
     <>
+      <PeriodGrid key={job.id} jobId={job.id} />
       {waiting.map((execution) => (
         <Panel
           key={execution.id}
@@ -73,7 +79,7 @@ export function JobDependencies({ job }: { job: JobOut }) {
                   <Link className="name cut" to={parentPage({ kind: "job", name: child.name })}>
                     {child.name}
                   </Link>
-                  <span className="end">{statusDisplay(child.status).label}</span>
+                  <ChildState child={child} row={grid?.rows.find(({ id }) => id === child.id)} />
                 </li>
               ))}
             </ul>
@@ -81,5 +87,23 @@ export function JobDependencies({ job }: { job: JobOut }) {
         )}
       </div>
     </>
+  );
+}
+
+/** An active child with undone work must not look healthy. */
+function ChildState({
+  child,
+  row,
+}: {
+  child: Pick<JobOut, "status">;
+  row: GridRowOut | undefined;
+}) {
+  const unrepaired = child.status === "active" ? countUnrepaired(row) : 0;
+  return unrepaired > 0 ? (
+    <span className="end">
+      <span className="tone-bad">{count(unrepaired, "period needs", "periods need")} repair</span>
+    </span>
+  ) : (
+    <span className="end">{statusDisplay(child.status).label}</span>
   );
 }

@@ -1,6 +1,6 @@
 const SECOND = 1_000;
-const MINUTE = 60 * SECOND;
-const HOUR = 60 * MINUTE;
+export const MINUTE = 60 * SECOND;
+export const HOUR = 60 * MINUTE;
 export const DAY = 24 * HOUR;
 /** The average length of a Gregorian year. */
 const YEAR = 365.2425 * DAY;
