@@ -11,7 +11,7 @@ import type { Job } from "../lib/definition";
 import { capitalize, count } from "../lib/text";
 import { DAY, toWallTime } from "../lib/time";
 import { randomUuid } from "../lib/uuid";
-import { formatPeriod } from "./JobBackfill";
+import { formatPeriod } from "../periods/states";
 import "./backfill.css";
 
 /** Chooses a range of days, previews its periods, and starts their backfill. */
@@ -53,8 +53,8 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
       }}
     >
       <div>
-        Runs past periods one at a time, oldest first, between the scheduled runs. Both days are
-        included, in the time zone {zone}.
+        Runs the past periods that are not done, waived or in progress: one at a time, oldest first,
+        between the scheduled runs. Both days are included, in the time zone {zone}.
       </div>
       <Group grow>
         <TextInput
@@ -84,7 +84,7 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
         />
       ))}
       <Checkbox
-        label="Run all periods, even those that have succeeded"
+        label="Also run periods that are done, waived or unknown"
         checked={request.all ?? false}
         onChange={(event) => change({ all: event.currentTarget.checked })}
       />
@@ -106,8 +106,8 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
 function Preview({ preview }: { preview: BackfillPreviewOut }) {
   const { total, scheduled, succeeded, unfinished, periods, timezone } = preview;
   const leftOut = [
-    succeeded > 0 && `${succeeded.toLocaleString("en")} succeeded`,
-    unfinished > 0 && `${unfinished.toLocaleString("en")} unfinished`,
+    succeeded > 0 && `${succeeded.toLocaleString("en")} done or waived`,
+    unfinished > 0 && `${unfinished.toLocaleString("en")} in progress`,
   ].filter(Boolean);
   return (
     <div>

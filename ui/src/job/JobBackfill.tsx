@@ -2,53 +2,75 @@ import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { backfillsQuery, cancelBackfill } from "../api/backfills";
+import { backfillsQuery, cancelBackfill, isRunning, overallState } from "../api/backfills";
 import { messageOf } from "../api/problem";
-import type { BackfillOut } from "../api/schema";
+import type { BackfillOut, BackfillState, GridOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
 import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
-import { StateBadge } from "../components/State";
 import { RelTime } from "../components/Time";
+import { parentPage } from "../dependencies/parents";
 import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
-import { DAY, toWallTime } from "../lib/time";
+import { DAY } from "../lib/time";
+import { showsAllDone } from "../periods/grid";
+import { periodGridQuery } from "../periods/queries";
+import { formatPeriod } from "../periods/states";
+import { BackfillBar, BackfillSummary, type Progress } from "./BackfillProgress";
 import "./backfill.css";
 
 const MAX_FAILURES_SHOWN = 5;
+const MAX_CHILDREN_SHOWN = 5;
 
-/** A scheduled time in the job's zone, with seconds only if it has any. */
-export function formatPeriod(instant: string, zone: string): string {
-  return toWallTime(Date.parse(instant), zone)
-    .replace("T", " ")
-    .replace(/(:\d\d):00$/, "$1");
+/** Why the state that is shown differs from that of the job's own periods. */
+const CHILD_NOTES: Partial<Record<BackfillState, string>> = {
+  running: "Children are still running.",
+  failed: "A child has periods that did not succeed.",
+  cancelled: "A child's backfill was cancelled.",
+};
+
+/** Causes first: jobs that failed themselves, then those that they blocked. */
+const failedFirst = (a: Progress, b: Progress) =>
+  Number(b.failed > 0) - Number(a.failed > 0) || Number(b.blocked > 0) - Number(a.blocked > 0);
+
+const isOpen = (backfill: BackfillOut) =>
+  backfill.state === "running" || (backfill.failures.length > 0 && !backfill.dismissed);
+
+/** A later repair may take only the children, and then leaves no newer backfill on this job. */
+function isRepairedSince(backfill: BackfillOut, grid: GridOut): boolean {
+  if (backfill.state !== "succeeded" || overallState(backfill) !== "failed") return false;
+  const failed = backfill.children.filter((child) => child.state === "failed");
+  return showsAllDone(
+    grid,
+    failed.map((child) => child.job_id),
+    backfill,
+  );
 }
 
-const isOpen = (one: BackfillOut) =>
-  one.state === "running" || (one.failures.length > 0 && !one.dismissed);
-
-/** The progress of a job's backfill, while it runs or has failures, and for a day after its end. */
+/** A job's backfill or repair, while it runs or has failures, and for a day after its end. */
 export function JobBackfill({ jobId }: { jobId: string }) {
   const items = useQuery(backfillsQuery(jobId)).data?.items ?? [];
   const backfill =
+    items.find(isRunning) ??
     items.find(isOpen) ??
-    items.find((one) => serverTime.now() - Date.parse(one.finished_at ?? "") < DAY);
-  if (!backfill) return null;
-  const { total, succeeded, failed, failures, next_period: next, timezone } = backfill;
+    items.find((ended) => serverTime.now() - Date.parse(ended.finished_at ?? "") < DAY);
+  const grid = useQuery(periodGridQuery(jobId)).data;
+  if (!backfill || (grid && isRepairedSince(backfill, grid))) return null;
+  const { failures, children, next_period: next, timezone } = backfill;
   const running = backfill.state === "running";
   const period = (instant: string) => formatPeriod(instant, timezone);
+  const overall = overallState(backfill);
   return (
     <div style={{ marginBottom: 14 }}>
-      <Panel title="Backfill" aside={isOpen(backfill) && <CancelButton backfill={backfill} />}>
+      <Panel
+        title={backfill.repair ? "Repair" : "Backfill"}
+        aside={isOpen(backfill) && <CancelButton backfill={backfill} />}
+      >
         <div className="grid" style={{ gap: 8 }}>
           <div className="backfill-status">
-            <StateBadge state={running ? "claimed" : backfill.state} />
-            <strong>
-              {succeeded.toLocaleString("en")} of {count(total, "period")} succeeded
-              {failed > 0 && `, ${failed} failed`}
-              {backfill.blocked > 0 && `, ${backfill.blocked} blocked by a parent`}
-            </strong>
+            <BackfillSummary progress={{ ...backfill, state: overall }} />
+            {overall !== backfill.state && <span>{CHILD_NOTES[overall]}</span>}
             {next && backfill.execution_id && (
               <Link className="link" to={`/executions/${backfill.execution_id}`}>
                 Now at {period(next)}
@@ -57,12 +79,7 @@ export function JobBackfill({ jobId }: { jobId: string }) {
             {backfill.waiting_for && <span>Waiting for {backfill.waiting_for}</span>}
             {next && !running && <span>Stopped at {period(next)}</span>}
           </div>
-          {total > 0 && (
-            <div className="backfill-bar" aria-hidden="true">
-              <div className="tone-good" style={{ width: `${(100 * succeeded) / total}%` }} />
-              <div className="tone-bad" style={{ width: `${(100 * failed) / total}%` }} />
-            </div>
-          )}
+          <BackfillBar parts={[backfill, ...children]} />
           {failures.length > 0 && (
             <ul className="backfill-failures" aria-label="Failed periods">
               {failures.slice(0, MAX_FAILURES_SHOWN).map((one) => (
@@ -75,6 +92,29 @@ export function JobBackfill({ jobId }: { jobId: string }) {
               ))}
               {failures.length > MAX_FAILURES_SHOWN && (
                 <li className="dim">and {failures.length - MAX_FAILURES_SHOWN} more</li>
+              )}
+            </ul>
+          )}
+          {children.length > 0 && (
+            <ul className="backfill-children" aria-label="Children's backfills">
+              {children
+                .toSorted(failedFirst)
+                .slice(0, MAX_CHILDREN_SHOWN)
+                .map((child) => (
+                  <li key={child.job_id}>
+                    <Link
+                      className="link wrap"
+                      to={parentPage({ kind: "job", name: child.job_name })}
+                    >
+                      {child.job_name}
+                    </Link>
+                    <BackfillSummary progress={child} />
+                  </li>
+                ))}
+              {children.length > MAX_CHILDREN_SHOWN && (
+                <li className="dim">
+                  and {count(children.length - MAX_CHILDREN_SHOWN, "more job")}
+                </li>
               )}
             </ul>
           )}
@@ -99,7 +139,9 @@ function CancelButton({ backfill }: { backfill: BackfillOut }) {
       client.invalidateQueries({ queryKey: backfillsQuery(backfill.job_id).queryKey }),
   });
   const running = backfill.state === "running";
-  const label = running ? "Cancel backfill" : "Give up failed periods";
+  const label = running
+    ? `Cancel ${backfill.repair ? "repair" : "backfill"}`
+    : "Give up failed periods";
   const confirm = () =>
     askForNote({
       title: label,

@@ -1,0 +1,39 @@
+import type { BackfillOut } from "../api/schema";
+import { StateBadge } from "../components/State";
+import { count } from "../lib/text";
+import "./backfill.css";
+
+export type Progress = Pick<BackfillOut, "state" | "total" | "succeeded" | "failed" | "blocked">;
+
+/** The state and the counts of one job's backfill. */
+export function BackfillSummary({ progress }: { progress: Progress }) {
+  const { state, total, succeeded, failed, blocked } = progress;
+  return (
+    <>
+      <StateBadge state={state === "running" ? "claimed" : state} />
+      <span>
+        {total === 0
+          ? "Nothing to run"
+          : `${succeeded.toLocaleString("en")} of ${count(total, "period")} succeeded`}
+        {failed > 0 && `, ${failed} failed`}
+        {blocked > 0 && `, ${blocked} blocked by a parent`}
+      </span>
+    </>
+  );
+}
+
+/** One bar for the periods of several backfills. */
+export function BackfillBar({ parts }: { parts: readonly Progress[] }) {
+  const sum = (field: Exclude<keyof Progress, "state">) =>
+    parts.reduce((periods, part) => periods + part[field], 0);
+  const total = sum("total");
+  if (total === 0) return null;
+  const share = (periods: number) => ({ width: `${(100 * periods) / total}%` });
+  return (
+    <div className="backfill-bar" aria-hidden="true">
+      <div className="tone-good" style={share(sum("succeeded"))} />
+      <div className="tone-bad" style={share(sum("failed"))} />
+      <div className="tone-warn" style={share(sum("blocked"))} />
+    </div>
+  );
+}
