@@ -1,5 +1,7 @@
 """Timed pauses, skips and the retry of an incident in the web UI."""
 
+import re
+
 import pytest
 from playwright.sync_api import expect
 
@@ -56,3 +58,30 @@ def test_the_servers_warning_about_a_change_stays_until_it_is_closed(visit, node
     expect(warning).to_contain_text("the job is paused until it is resumed")
     warning.get_by_role("button").click()
     expect(warning).to_have_count(0)
+
+
+def test_the_servers_warnings_about_a_trigger_a_skip_and_an_edit_are_shown(visit, node):
+    def add_warning(route):
+        if route.request.method == "GET":
+            route.fallback()
+            return
+        response = route.fetch()
+        text = f"warning about {route.request.url.rpartition('/')[2]}"
+        route.fulfill(response=response, headers=response.headers | {"tocsin-warning": text})
+
+    (job,) = node.create(
+        [{"name": "load", "schedule": {"cron": "0 3 * * *"}, "target": {"log": "x"}}]
+    )
+    page = visit().open("/jobs/load")
+    page.route(re.compile(r"/api/v1/jobs/[\w-]+(/trigger|/skip)?$"), add_warning)
+    warning = page.get_by_role("alert").filter(has_text="Warning")
+    page.get_by_role("button", name="Trigger now").click()
+    expect(warning).to_contain_text("Warning about trigger")
+    page.get_by_role("button", name="More").click()
+    page.get_by_role("menuitem", name="Skip next run").click()
+    expect(warning).to_contain_text("Warning about skip")
+    page.get_by_role("link", name="Edit").click()
+    page.get_by_label("Description").fill("Loads orders")
+    page.get_by_role("button", name="Save changes").press("Enter")
+    expect(page.get_by_role("link", name="Edit")).to_be_visible()
+    expect(warning).to_contain_text(re.compile(f"Warning about (load|{job['id']})"))
