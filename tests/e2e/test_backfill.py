@@ -1,5 +1,7 @@
 """A backfill is previewed, started, followed and cancelled on the page of its job."""
 
+import re
+
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
@@ -45,3 +47,31 @@ def test_preview_progress_and_cancel(visit: VisitFactory, node: Tocsin) -> None:
         expect(panel).to_contain_text("Cancelled")
         expect(panel).to_contain_text("Stopped at 2024-03-12 03:00")
         assert len(service.asked) <= 4
+
+
+def test_a_backfill_shows_its_periods_and_its_childrens_results(
+    visit: VisitFactory, node: Tocsin
+) -> None:
+    with answering(lambda _: Answer(404, "no such day")) as service:
+        parent = {"schedule": {"cron": "0 3 * 12 *"}, "params": {"region": {"default": "eu"}}}
+        node.create(
+            [
+                {"name": "orders", "target": {"log": "x"}, **parent},
+                {"name": "billing", "target": {"url": service.url}, "after": ["orders"]},
+            ]
+        )
+        days = {"from": "2024-12-21", "to": "2024-12-27", "downstream": True}
+        node.post("/jobs/orders/backfills", days, expect=202)
+        page = visit().open("/jobs/orders")
+        panel = page.get_by_role("region", name="Backfill")
+        expect(panel).to_contain_text("Failed7 of 7 periods succeededA child has periods that did")
+        expect(panel.get_by_role("listitem")).to_contain_text(re.compile("billing.*7 failed"))
+        expect(panel).to_contain_text("2024-12-21 03:00 to 2024-12-27 03:00")
+        children = page.get_by_role("region", name="Children", exact=True)
+        expect(children).to_contain_text("billing7 periods need repair")
+        expect(page.get_by_role("button", name="Repair orders")).to_be_enabled()
+
+        page.get_by_role("tab", name="History").click()
+        expect(page.get_by_role("row").filter(has_text="region=eu")).to_contain_text(
+            [f"{day} Dec 2024" for day in range(27, 20, -1)]
+        )

@@ -8,13 +8,14 @@ import { RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
+import { RepairButton, useRepair } from "../periods/useRepair";
 import {
   canRetry,
   closeReasonLabel,
   describeCondition,
   formatDowntime,
   incidentTitle,
-  leadOfChain,
+  jobsToRepair,
 } from "./format";
 import { Links } from "./Links";
 import { RetrySubject } from "./RetryJob";
@@ -69,16 +70,26 @@ function IncidentCondition({ incident }: { incident: IncidentOut }) {
   );
 }
 
-/** The Retry and Acknowledge buttons of an open incident. */
-export function IncidentActions({ incident }: { incident: IncidentOut }) {
+/** The Retry or Repair button, and the Acknowledge button, of an open incident. */
+export function IncidentActions({
+  incident,
+  withRepair = true,
+}: {
+  incident: IncidentOut;
+  withRepair?: boolean;
+}) {
   const { refusal } = useSession();
   const { acknowledge } = useIncident(incident);
   const [first] = incident.subjects;
+  const jobs = jobsToRepair(incident);
+  const repair = useRepair();
   return (
     <div className="entry-actions">
-      {first && canRetry(first) && (incident.down_count === 1 || leadOfChain(incident)) && (
-        <RetrySubject subject={first} />
+      {first && canRetry(first) && incident.down_count === 1 && <RetrySubject subject={first} />}
+      {withRepair && jobs.some((job) => !job.alone) && (
+        <RepairButton jobs={jobs} onOpen={repair.open} />
       )}
+      {repair.dialog}
       {incident.acknowledged_at ? (
         <span className="dim">
           Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />

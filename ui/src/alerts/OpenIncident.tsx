@@ -16,7 +16,7 @@ export function OpenIncident({ subject }: { subject: string }) {
       <Link className="link subject-link" to={`/incidents/${incident.number}`}>
         Incident {incident.number}
       </Link>
-      <IncidentActions incident={incident} />
+      <IncidentActions incident={incident} withRepair={false} />
     </div>
   );
 }

@@ -6,7 +6,7 @@ import {
   describeCondition,
   formatDowntime,
   incidentTitle,
-  leadOfChain,
+  jobsToRepair,
 } from "./format";
 
 const NOW = Date.parse("2026-12-24T09:00:00Z");
@@ -118,16 +118,23 @@ it("measures an open incident from its first failure, and a closed one as the se
 
 describe("a job that its parent holds up", () => {
   const load = subject({ id: "load" });
-  const report = subject({ id: "report", trouble: "missed", caused_by: ["load"] });
+  const report = subject({ id: "report", name: "report", trouble: "missed", caused_by: ["load"] });
 
   it("is not offered a retry, which would ignore the parent", () => {
     expect([load, report].map(canRetry)).toEqual([true, false]);
   });
 
-  it("makes the incident a chain, which its first job that is down leads", () => {
-    const recovered = { ...load, recovered_at: "2026-01-01T00:00:00Z" };
-    expect(leadOfChain({ subjects: [load, report] })).toBe(load);
-    expect(leadOfChain({ subjects: [report, recovered] })).toBe(report);
-    expect(leadOfChain({ subjects: [load, subject({ id: "other" })] })).toBeUndefined();
+  const names = (...subjects: SubjectOut[]) => jobsToRepair({ subjects }).map(({ id }) => id);
+
+  it("is repaired through that parent, or itself once the parent has recovered", () => {
+    expect(names(load, report)).toEqual(["load"]);
+    expect(names(report, { ...load, recovered_at: "2026-01-01T00:00:00Z" })).toEqual(["report"]);
+  });
+
+  it("puts that parent before jobs that failed alone, as does a failed backfill", () => {
+    const other = subject({ id: "other", name: "other" });
+    const slow = subject({ id: "slow", name: "slow", trouble: "overrun" });
+    const backfill = subject({ kind: "component", name: "backfill/mail" });
+    expect(names(other, slow, load, report, backfill)).toEqual(["load", "mail", "other"]);
   });
 });

@@ -161,8 +161,32 @@ export function canRetry({
   return kind === "job" && !caused_by?.length && (trouble === "failed" || trouble === "missed");
 }
 
-/** The job whose failure or wait holds up others in an incident, or that waits itself. */
-export function leadOfChain({ subjects }: Pick<IncidentOut, "subjects">): SubjectOut | undefined {
-  const jobs = subjects.filter((subject) => subject.kind === "job" && !subject.recovered_at);
-  return jobs.some((job) => job.caused_by?.length) ? jobs[0] : undefined;
+/**
+ * The jobs whose repairs cover an incident: first those that lead a chain or have a failed
+ * backfill, then those that failed alone. A job that another one of them holds up is left out.
+ */
+export function jobsToRepair({ subjects }: Pick<IncidentOut, "subjects">): RepairTarget[] {
+  const down = subjects.filter((subject) => !subject.recovered_at);
+  const jobIds = new Set(down.filter(({ kind }) => kind === "job").map(({ id }) => id));
+  const causes = new Set(down.flatMap((subject) => subject.caused_by ?? []));
+  const targets = down.flatMap((subject): RepairTarget[] => {
+    const { kind, id, name, caused_by: parents = [] } = subject;
+    const [component, job] = name.split("/");
+    // A component has only its job's name, which the API accepts instead of the id.
+    if (kind === "component" && component === "backfill" && job)
+      return [{ id: job, name: job, alone: false }];
+    if (kind !== "job" || parents.some((parent) => jobIds.has(parent))) return [];
+    const alone = parents.length === 0 && !causes.has(id);
+    return alone && !canRetry(subject) ? [] : [{ id, name, alone }];
+  });
+  return targets
+    .toSorted((a, b) => Number(a.alone) - Number(b.alone))
+    .filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
+}
+
+interface RepairTarget {
+  id: string;
+  name: string;
+  /** Whether a retry of its failed run would do as well. */
+  alone: boolean;
 }

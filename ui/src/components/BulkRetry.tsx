@@ -98,7 +98,8 @@ function RetryForm({ plan, onDone }: { plan: () => RetryPlan; onDone: () => void
     <div className="grid">
       <div className="wrap">
         {describe(all)}.{all.more && " More remain; retry again afterwards."} Each retry sends its
-        original scheduled time, oldest first.
+        original scheduled time, oldest first. Children wait until their parents have done that
+        period.
       </div>
       {all.at_most_once > 0 && (
         <Warning>

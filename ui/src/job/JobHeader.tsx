@@ -12,6 +12,7 @@ import {
   IconPlayerPlay,
   IconPlayerSkipForward,
   IconPlayerTrackNext,
+  IconTool,
   IconTrash,
   IconX,
 } from "@tabler/icons-react";
@@ -30,6 +31,9 @@ import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
 import { useZone } from "../lib/prefs";
+import { hasWorkToRepair } from "../periods/grid";
+import { useLiveGrid } from "../periods/useLiveGrid";
+import { RepairButton, useRepair } from "../periods/useRepair";
 import { refusalToDefine } from "../targets/permissions";
 import { BackfillForm } from "./BackfillForm";
 
@@ -47,6 +51,13 @@ export function JobHeader({ job }: { job: Job }) {
   const paused = job.status === "paused";
   const pausable = paused || job.status === "active";
   const triggerable = canTrigger(job);
+  const repair = useRepair();
+  const grid = useLiveGrid(job.id);
+  // A repair omits paused jobs.
+  const repairable =
+    triggerable &&
+    !paused &&
+    (job.failing_since !== null || (grid !== undefined && hasWorkToRepair(grid, job.id)));
   const path = `/jobs/${encodeURIComponent(job.name)}`;
   const toggleAction = paused ? "resume" : "pause";
   const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
@@ -104,9 +115,11 @@ export function JobHeader({ job }: { job: Job }) {
         )}
       </div>
       <div className="actions">
+        {repairable && <RepairButton jobs={[job]} primary onOpen={repair.open} />}
         <Guarded reason={refusal("trigger")}>
           {(disabled) => (
             <Button
+              variant={repairable ? "default" : "filled"}
               leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
               disabled={disabled || !triggerable}
               onClick={() => confirmAndRun("trigger", [job])}
@@ -172,6 +185,15 @@ export function JobHeader({ job }: { job: Job }) {
                 onClick={backfillDialog.open}
               >
                 Backfill…
+              </Menu.Item>
+            )}
+            {refusal("retry") === null && !repairable && (
+              <Menu.Item
+                leftSection={<IconTool size={15} aria-hidden="true" />}
+                disabled={!triggerable}
+                onClick={() => repair.open(job)}
+              >
+                Repair…
               </Menu.Item>
             )}
             {refusal("pause") === null && (
@@ -246,6 +268,7 @@ export function JobHeader({ job }: { job: Job }) {
       <Modal opened={backfilling} onClose={backfillDialog.close} title={`Backfill ${job.name}`}>
         <BackfillForm job={job} onDone={backfillDialog.close} />
       </Modal>
+      {repair.dialog}
     </div>
   );
 }

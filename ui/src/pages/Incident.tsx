@@ -3,7 +3,13 @@ import { IconCheck, IconChecks, IconRefresh } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link, useParams } from "react-router";
 import { DeliveryWarning } from "../alerts/DeliveryWarning";
-import { closeReasonLabel, formatDowntime, incidentTitle, severityDisplay } from "../alerts/format";
+import {
+  closeReasonLabel,
+  formatDowntime,
+  incidentTitle,
+  jobsToRepair,
+  severityDisplay,
+} from "../alerts/format";
 import { incidentQuery } from "../alerts/queries";
 import { SeverityBadge } from "../alerts/Severity";
 import { SilenceNote } from "../alerts/Silenced";
@@ -26,6 +32,7 @@ import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
 import { DAY } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
+import { RepairButton, useRepair } from "../periods/useRepair";
 import { NotFound } from "./NotFound";
 
 export default function Incident() {
@@ -88,6 +95,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
   const open = incident.closed_at === null;
   const down = incident.subjects.filter((subject) => subject.recovered_at === null);
   const downtime = useTicking(() => formatDowntime(incident, serverTime.now()));
+  const repair = useRepair();
   usePageShortcuts({ a: () => open && !reason && acknowledge.mutate() });
   return (
     <div className="page-head">
@@ -129,6 +137,13 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
             )}
           </Guarded>
         )}
+        {open && (
+          <RepairButton
+            jobs={jobsToRepair(incident)}
+            primary={Boolean(incident.acknowledged_at)}
+            onOpen={repair.open}
+          />
+        )}
         {open && down.length > 0 && (
           <SilenceMenu target={{ kind: "incident", id: incident.id }} subjects={down} />
         )}
@@ -145,6 +160,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
           </Guarded>
         )}
       </div>
+      {repair.dialog}
     </div>
   );
 }

@@ -1,0 +1,192 @@
+"""The periods of a chain are inspected and repaired in the web UI."""
+
+import re
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.conftest import VisitFactory
+from tests.e2e.layout import CUT_OFF, resize, wait_for_transitions
+from tests.support.process import Tocsin, now_ms, rfc3339, wait_until
+from tests.support.service import Answer, Asked, Service, answering
+
+CHAIN = ("extract", "load", "report")
+MAIN_BUTTON = ".page-head button[data-variant=filled]"
+FIRST, SECOND = (f"{datetime.now(UTC) - timedelta(days=ago):%Y-%m-%d}" for ago in (3, 2))
+
+
+def create_chain(node: Tocsin, service: Service, schedule: dict[str, str], **child: str) -> None:
+    target = {"url": service.url + "/{{ job_name }}/{{ fire_date }}"}
+    common = {"target": target, "retry": {"max_attempts": 1}}
+    node.create(
+        [
+            {"name": "extract", "schedule": schedule, **common},
+            {"name": "load", "after": ["extract"], **common, **child},
+            {"name": "report", "after": ["load"], **common, **child},
+        ]
+    )
+
+
+def called_jobs(service: Service) -> list[str]:
+    return [request.path.split("/")[1] for request in service.asked]
+
+
+@pytest.fixture
+def service(node: Tocsin) -> Iterator[Service]:
+    """The target of a chain whose first job has failed on one day, and its second on the next."""
+    failing = {f"/extract/{FIRST}", f"/load/{SECOND}"}
+
+    def respond(request: Asked) -> Answer:
+        return Answer(500, "locked") if request.path in failing else Answer(200, "ok")
+
+    with answering(respond) as started:
+        # Far from now, so that no scheduled run interferes.
+        create_chain(node, started, {"cron": f"0 {(datetime.now(UTC).hour + 12) % 24} * * *"})
+        days = {"from": FIRST, "to": SECOND, "downstream": True}
+        node.post("/jobs/extract/backfills", days, expect=202)
+        wait_until(
+            lambda: node.get("/jobs/report/backfills")["items"][0]["finished_at"],
+            "the backfill has ended",
+        )
+        failing.clear()
+        started.asked.clear()
+        yield started
+
+
+def test_a_failed_chain_is_repaired_from_its_page(
+    visit: VisitFactory, node: Tocsin, service: Service
+) -> None:
+    look = visit()
+    page = look.open("/jobs/extract")
+    expect(page.locator(MAIN_BUTTON)).to_have_text("Repair")
+    page.get_by_role("button", name="Repair extract").click()
+    dialog = page.get_by_role("dialog")
+    steps = dialog.get_by_role("list", name="Steps").get_by_role("listitem")
+    expect(steps).to_contain_text(["extract 1 period", "load 2 periods", "report 2 periods"])
+    wait_for_transitions(page)
+    assert look.violations() == []
+    dialog.get_by_role("button", name="Repair 5 periods").click()
+    expect(dialog.get_by_role("status")).to_have_text("The repair has succeeded.")
+    expect(dialog.get_by_role("listitem")).to_contain_text(["Succeeded"] * 3)
+    calls = [request.path for request in service.asked]
+    assert [path for path in calls if FIRST in path] == [f"/{job}/{FIRST}" for job in CHAIN]
+    assert [path for path in calls if SECOND in path] == [f"/{job}/{SECOND}" for job in CHAIN[1:]]
+
+    dialog.get_by_role("button", name="Done").click()
+    expect(page.get_by_role("gridcell", name=": Done.")).to_have_count(6)
+    expect(page.get_by_role("region", name="Repair")).to_contain_text("Succeeded")
+    expect(page.locator(MAIN_BUTTON)).to_have_text("Trigger now")
+    expect(page.get_by_role("main")).to_be_focused()
+
+
+def test_the_grid_is_used_by_keyboard_and_on_a_phone(
+    visit: VisitFactory, node: Tocsin, service: Service
+) -> None:
+    look = visit()
+    page = look.open("/jobs/load")
+    grid, details = page.get_by_role("grid"), page.get_by_role("region", name="Selected period")
+    expect(grid.get_by_role("rowheader")).to_have_text(CHAIN)
+    expect(details).to_contain_text(re.compile(f"Open.*load.*{SECOND}"))
+    expect(details).to_contain_text("Its run failed: HTTP 500")
+    expect(details.get_by_role("list", name="Runs").get_by_role("link")).to_have_count(1)
+    tab_stop = grid.locator("[tabindex='0']")
+    expect(tab_stop).to_have_accessible_name(re.compile(f"^load, {SECOND} .*: Open. "))
+    tab_stop.press("ArrowUp")
+    expect(details).to_contain_text(re.compile(f"Done.*extract.*{SECOND}"))
+    expect(details.get_by_role("button")).to_have_count(0)
+    page.keyboard.press("ArrowLeft")
+    expect(tab_stop).to_be_focused()
+    expect(details).to_contain_text(re.compile(f"Open.*extract.*{FIRST}"))
+    page.emulate_media(color_scheme="dark")
+    resize(look, 390)
+    wait_for_transitions(page)
+    assert look.violations() == []
+    assert page.evaluate(CUT_OFF) == []
+
+    details.get_by_role("button", name="Run this period").click()
+    page.get_by_role("dialog").get_by_role("button", name="Run", exact=True).click()
+    expect(details).to_contain_text(re.compile(f"Done.*extract.*{FIRST}"))
+    assert service.asked[0].path == f"/extract/{FIRST}"
+    tab_stop.press("Enter")
+    expect(page.locator("h1")).to_contain_text("extractSucceeded")
+
+
+def test_a_repair_lists_what_needs_a_decision_and_a_viewer_cannot_start_it(
+    visit: VisitFactory, node: Tocsin, service: Service
+) -> None:
+    node.post("/jobs/report/pause", expect=200)
+    look = visit(color_scheme="dark")
+    page = look.open("/jobs/extract")
+    page.get_by_role("button", name="Repair extract").click()
+    dialog = page.get_by_role("dialog")
+    decision = dialog.get_by_role("list", name="Decisions").get_by_role("listitem")
+    expect(decision).to_contain_text(re.compile(f"report 2 periods{FIRST}.*Resume the job"))
+    wait_for_transitions(page)
+    assert look.violations() == []
+    dialog.get_by_text("Only some days").click()
+    dialog.get_by_label("From").fill(SECOND)
+    expect(dialog.get_by_role("button", name="Repair 1 period")).to_be_enabled()
+
+    key = node.post("/keys", {"name": "reader", "role": "viewer"})["key"]
+    page = visit(key=key).open("/jobs/extract")
+    for name in ("Repair extract", "Run this period"):
+        guard = page.locator("[data-tip='Requires the operator role']")
+        expect(guard.get_by_role("button", name=name)).to_be_disabled()
+    page.get_by_role("list", name="Runs").get_by_role("link").click()
+    expect(page.locator("h1")).to_contain_text("extractFailed")
+
+
+def test_an_incident_leads_with_the_failed_parent_which_a_trigger_does_not_repair(
+    visit: VisitFactory, node: Tocsin
+) -> None:
+    with answering(lambda _: Answer(200, "ok")) as service:
+        service.first.append(Answer(500, "warehouse is locked"))
+        create_chain(node, service, {"at": rfc3339(now_ms())})
+        look = visit()
+        page = look.open("/")
+        row = page.locator("[data-incident]")
+        expect(row).to_contain_text(re.compile(r"extract and \d other.*HTTP 500"))
+        expect(row.get_by_role("button", name="Repair extract")).to_be_enabled()
+        row.get_by_role("link", name="extract and").click()
+        expect(page.locator(".cause").first).to_contain_text("HTTP 500")
+        expect(page.get_by_role("button", name="Repair extract")).to_be_enabled()
+
+        look.navigate("/jobs/extract")
+        page.get_by_role("button", name="Trigger now").click()
+        expect(page.get_by_role("alert").filter(has_text="Warning")).to_contain_text(
+            re.compile("This run does not do the period .*, which needs a repair")
+        )
+        expect(page.get_by_role("gridcell", name=re.compile("Triggered.*Done"))).to_be_visible()
+        expect(page.get_by_role("region", name="Current problem")).to_have_count(0)
+        expect(page.get_by_role("gridcell", name=re.compile("^load.*Blocked"))).to_be_visible()
+        expect(page.locator(MAIN_BUTTON)).to_have_text("Repair")
+
+        look.navigate("/incidents/1")
+        page.get_by_role("button", name="Repair load").click()
+        page.get_by_role("button", name="Repair 3 periods").click()
+        expect(page.locator("h1")).to_contain_text("Closed")
+        expect(page.get_by_role("dialog").get_by_role("listitem")).to_contain_text(
+            ["Succeeded"] * 3
+        )
+        assert called_jobs(service) == ["extract", "extract", *CHAIN]
+
+
+def test_retry_all_does_not_run_the_child_of_a_parent_that_fails_again(
+    visit: VisitFactory, node: Tocsin
+) -> None:
+    def count_ended(job: str) -> int:
+        return sum(bool(run["finished_at"]) for run in node.get("/executions", job=job)["items"])
+
+    with answering(lambda _: Answer(500, "locked")) as service:
+        create_chain(node, service, {"at": rfc3339(now_ms())}, wait="1s")
+        page = visit().open("/incidents")
+        page.get_by_role("link", name="extract and 2 others").click()
+        wait_until(lambda: count_ended("load") and count_ended("report"), "the waits expire")
+        page.get_by_role("button", name="Retry all").click()
+        dialog = page.get_by_role("dialog")
+        expect(dialog).to_contain_text("Children wait until their parents have done that period")
+        dialog.get_by_role("button", name="(3)").first.click()
+        wait_until(lambda: count_ended("extract") == count_ended("load") == 2, "the retries end")
+        assert called_jobs(service) == ["extract", "extract"]
