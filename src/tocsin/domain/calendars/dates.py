@@ -24,7 +24,7 @@ _YEAR, _DAY, _WORD = r"(?P<year>\d{4})", r"(?P<day>\d\d?)", r"(?P<month>[a-z]{3,
 _WEEKDAY = r"(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*\.?,? )?"
 _MIDNIGHT = r"(?:[T ]0?0:00(?::00(?:\.0+)?)?(?:Z|[+-]\d\d:?\d\d)?)?"
 _FORMS = [
-    re.compile(rf"{_WEEKDAY}{form}{_MIDNIGHT}(?!\w)", re.IGNORECASE | re.ASCII)
+    re.compile(rf"^{_WEEKDAY}{form}{_MIDNIGHT}(?!\w)", re.IGNORECASE | re.ASCII)
     for form in (
         rf"{_YEAR}[-/.](?P<month>\d\d?)[-/.]{_DAY}",
         rf"{_YEAR}(?P<month>\d\d)(?P<day>\d\d)",
@@ -34,7 +34,7 @@ _FORMS = [
     )
 ]
 _ANY_ORDER = re.compile(r"\d\d?[-/]\d\d?[-/]\d{2,4}")
-_LOOKS_LIKE_DATE = re.compile(r"\d+[-/.]\d|\d{5}")
+_LOOKS_LIKE_DATE = re.compile(r"\d{1,4}[-/.]\d|\d{5}")
 _RANGE = re.compile(r" ?(?:\.\.|to|[-/\u2013]) ?")
 _EXAMPLES = "2027-01-04, or 2027-12-24..2027-12-31, with an optional name after it"
 
@@ -108,7 +108,7 @@ def parse_date_list(text: str) -> list[DateRange]:
                 continue
             dated = [cell for cell in cells if _resembles_date(cell)]
             if dated or found:
-                names = [cell for cell in cells if cell not in dated and not cell.isdigit()]
+                names = [cell for cell in cells if cell not in dated[:1] and not cell.isdigit()]
                 found.append(_read_row(dated or cells[:1], names))
         except (ValueError, csv.Error) as error:
             raise ValueError(f"line {number}: {error}") from None

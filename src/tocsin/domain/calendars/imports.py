@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Sequence
 from enum import Enum, auto
+from functools import cache
 from typing import NamedTuple
 
 from tocsin.domain.calendars.dates import DateRange
@@ -24,11 +25,6 @@ class ImportEntry(NamedTuple):
     labels: str = ""
     """Its type and categories, such as ``Federal Holiday``."""
 
-    def matches(self, texts: Sequence[str]) -> bool:
-        """Whether its name or labels contain one of the texts, in any case."""
-        searched = f"{self.dates.name}\n{self.labels}".casefold()
-        return any(text.casefold() in searched for text in texts)
-
 
 class ImportedDates(NamedTuple):
     """What a file adds to a calendar."""
@@ -43,10 +39,19 @@ def select_entries(
     entries: Iterable[ImportEntry], only: Sequence[str], excluded: Sequence[str]
 ) -> ImportedDates:
     """Filter a file's entries. An observance closes its day only if ``only`` selects it."""
+
+    @cache  # All occurrences of an event have its labels, which may be long.
+    def is_selected(name: str, labels: str, meaning: Meaning) -> bool:
+        searched = f"{name}\n{labels}".casefold()
+        if any(text.casefold() in searched for text in excluded):
+            return False
+        if only:
+            return any(text.casefold() in searched for text in only)
+        return meaning is not Meaning.OBSERVANCE
+
     closed, opened, left_out = [], [], []
     for entry in entries:
-        selected = entry.matches(only) if only else entry.meaning is not Meaning.OBSERVANCE
-        if not selected or entry.matches(excluded):
+        if not is_selected(entry.dates.name, entry.labels, entry.meaning):
             left_out.append(entry.dates.name or str(entry.dates))
         elif entry.meaning is Meaning.WORKDAY:
             opened.append(entry.dates)

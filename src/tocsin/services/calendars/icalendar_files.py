@@ -1,14 +1,17 @@
 """The closed days in an iCalendar file (RFC 5545): the days of its all-day events."""
 
 import re
+from collections import defaultdict
 from collections.abc import Iterator
 from datetime import date, datetime, time, timedelta
+from functools import cache
 from itertools import islice
 from typing import Any
 
 from tocsin.domain.calendars.dates import make_date_range
 from tocsin.domain.calendars.imports import ImportEntry, Meaning
 from tocsin.domain.schedule.open_days import date_to_day
+from tocsin.services.calendars.recurrence_rules import DateBudget, expand_rule
 
 MAX_EVENTS = 5_000
 """The most events in a file, and the most occurrences of all of them."""
@@ -25,15 +28,10 @@ _ZONE_OF_DATE = re.compile(
     r';TZID=(?:"[^"\n]{0,200}"|[^;:\n]{0,200})(?=(?:;[^:\n]{0,40})?:\d{8}[\d,]*$)',
     re.IGNORECASE | re.MULTILINE,
 )
-_DAILY_PARTS = frozenset(
-    {"FREQ", "UNTIL", "COUNT", "INTERVAL", "WKST"}
-    | {"BYDAY", "BYMONTHDAY", "BYYEARDAY", "BYWEEKNO", "BYMONTH", "BYSETPOS"}
-)
+_LONG_ZONE = re.compile(r';TZID=(?:"[^"\n;]{200,}"|[^";:\n]{200,})', re.IGNORECASE)
+_ZONE_BOUNDARY = re.compile(r"(?:(?P<begin>BEGIN)|END)\b.*:\s*VTIMEZONE", re.IGNORECASE)
 _EASTERN_OFFSET = timedelta(hours=13, minutes=45)
 """Brings midnight in the zones from Hawaii to New Zealand, given in UTC, to its own date."""
-
-_CYCLE = 400
-"""The years after which dates fall on the same weekdays again."""
 
 
 def is_icalendar(text: str) -> bool:
@@ -53,9 +51,10 @@ def parse_icalendar(text: str, years: range) -> list[ImportEntry]:
     if not calendars:
         raise ValueError("is incomplete: END:VCALENDAR is missing")
     events: list[Any] = [event for calendar in calendars for event in calendar.walk("VEVENT")]
-    if len(events) > MAX_EVENTS or sum("RRULE" in event for event in events) > MAX_RULES:
+    recurring = sum("RRULE" in event for event in events)
+    if len(events) > MAX_EVENTS or recurring > MAX_RULES:
         raise ValueError(f"may have {MAX_EVENTS:,} events, of which {MAX_RULES} may recur")
-    found = list(islice(_list_occurrences(events, years), MAX_EVENTS + 1))
+    found = list(islice(_list_occurrences(events, years, DateBudget(recurring)), MAX_EVENTS + 1))
     if len(found) > MAX_EVENTS:
         raise ValueError(f"has more than {MAX_EVENTS:,} dates; for weekly closures, use `weekend`")
     if not found:
@@ -67,13 +66,37 @@ def parse_icalendar(text: str, years: range) -> list[ImportEntry]:
 
 
 def _tidy(text: str) -> str:
-    """Unfold the lines, and remove trailing spaces, empty rules and the time zones of dates."""
+    """Unfold the lines, and remove trailing spaces, empty rules and time zones that say nothing."""
     unfolded = re.sub(r"\r?\n[ \t]", "", text.lstrip("\ufeff \t\r\n"))
-    stripped = "\n".join(line.rstrip() for line in unfolded.split("\n"))
-    return _ZONE_OF_DATE.sub("", _EMPTY_RULE.sub("", stripped))
+    stripped = "\n".join(_skip_zone_definitions(map(str.rstrip, unfolded.split("\n"))))
+    return _ZONE_OF_DATE.sub("", _LONG_ZONE.sub("", _EMPTY_RULE.sub("", stripped)))
 
 
-def _list_occurrences(events: list[Any], years: range) -> Iterator[ImportEntry]:
+def _skip_zone_definitions(lines: Iterator[str]) -> Iterator[str]:
+    """The library would evaluate their rules without a bound, and keep them for later files.
+
+    Known zones need no definition. Times in any other count as local times.
+    """
+    inside = False
+    for line in lines:
+        boundary = _ZONE_BOUNDARY.fullmatch(line)
+        if not (boundary or inside):
+            yield line
+        inside = bool(boundary["begin"]) if boundary else inside
+
+
+def _list_occurrences(events: list[Any], years: range, budget: DateBudget) -> Iterator[ImportEntry]:
+    replacements = defaultdict(list)
+    for event in events:
+        if "RECURRENCE-ID" in event:
+            replacements[str(event.get("UID"))].append(event["RECURRENCE-ID"])
+
+    @cache
+    def list_replaced(uid: str) -> set[date]:
+        """Return the occurrences of a recurring event that other events move or cancel."""
+        return {_date_of(occurrence.dt) for occurrence in replacements[uid]}
+
+    first_day, end = (date(year, 1, 1).toordinal() for year in (years.start, years.stop))
     marks_holidays = any(_special_day(event) == "WORK-HOLIDAY" for event in events)
     for event in events:
         name = str(event.get("SUMMARY", ""))
@@ -81,11 +104,13 @@ def _list_occurrences(events: list[Any], years: range) -> Iterator[ImportEntry]:
             if str(event.get("STATUS", "")).upper() == "CANCELLED" or not (days := _length(event)):
                 continue
             meaning, labels = _classify(event, marks_holidays=marks_holidays)
-            for start in sorted(_list_starts(event, years) - _replaced_starts(event, events)):
-                if start.year <= years[-1] and (start + timedelta(days - 1)).year >= years[0]:
-                    first = date_to_day(start)
-                    dates = make_date_range(first, first + days - 1, name)
-                    yield ImportEntry(dates, meaning, labels)
+            starts = _list_starts(event, range(first_day - days + 1, end), budget)
+            if _recurs(event):
+                starts = starts - list_replaced(str(event.get("UID")))
+            for first in map(date_to_day, sorted(starts)):
+                dates = make_date_range(first, first + days - 1, name)
+                name = dates.name  # A long one is cut only once.
+                yield ImportEntry(dates, meaning, labels)
         except (
             ValueError,
             TypeError,
@@ -138,23 +163,21 @@ def _date_of(value: Any) -> date:
     return found
 
 
-def _list_starts(event: Any, years: range) -> set[date]:
+def _list_starts(event: Any, wanted: range, budget: DateBudget) -> set[date]:
+    """Return the days on which an event starts, among some ordinals."""
     first = _date_of(event.start)
     starts = {first, *map(_date_of, event.rdates)}
-    for rule in event.rrules:
-        starts.update(_expand_rule(dict(rule), event.start, date(years[-1], 12, 31)))
-    return starts.difference(map(_date_of, event.exdates))
+    for rule in map(dict, event.rrules):
+        ends = (_last_date(until, event.start).toordinal() + 1 for until in rule.get("UNTIL", ()))
+        starts.update(
+            expand_rule(rule, first, range(wanted.start, min([wanted.stop, *ends])), budget)
+        )
+    starts.difference_update(map(_date_of, event.exdates))
+    return {start for start in starts if start.toordinal() in wanted}
 
 
-def _replaced_starts(event: Any, events: list[Any]) -> set[date]:
-    """Return the occurrences of a recurring event that other events move or cancel."""
-    if "RECURRENCE-ID" in event or ("RRULE" not in event and "RDATE" not in event):
-        return set()
-    return {
-        _date_of(other["RECURRENCE-ID"].dt)
-        for other in events
-        if "RECURRENCE-ID" in other and other.get("UID") == event.get("UID")
-    }
+def _recurs(event: Any) -> bool:
+    return "RECURRENCE-ID" not in event and ("RRULE" in event or "RDATE" in event)
 
 
 def _last_date(until: date, start: date) -> date:
@@ -167,29 +190,3 @@ def _last_date(until: date, start: date) -> date:
     if until.second == 59:
         return (until + timedelta(seconds=1) + _EASTERN_OFFSET).date() - timedelta(1)
     return (until + _EASTERN_OFFSET).date()
-
-
-def _expand_rule(rule: dict[str, Any], event_start: date, last: date) -> Iterator[date]:
-    from dateutil.rrule import rrulestr  # type: ignore[import-untyped]
-
-    if "FREQ" not in rule:
-        raise ValueError("its RRULE needs a frequency, as in RRULE:FREQ=YEARLY")
-    first, frequency = _date_of(event_start), str(rule["FREQ"][0]).upper()
-    if frequency not in {"YEARLY", "MONTHLY", "WEEKLY", "DAILY"} or rule.keys() - _DAILY_PARTS:
-        raise ValueError("its RRULE must repeat whole days of the Gregorian calendar")
-    if int(rule.get("INTERVAL", [1])[0]) < 1:
-        raise ValueError("its INTERVAL must be at least 1")
-    last = min([last, *(_last_date(until, event_start) for until in rule.pop("UNTIL", ()))])
-    # dateutil searches up to the year 9999 if no further date matches, so start near that year.
-    shift = (date.max.year - last.year) // _CYCLE * _CYCLE
-    text = ";".join(f"{name}={','.join(map(str, values))}" for name, values in rule.items())
-    if first > last:
-        return
-    found = None
-    start = datetime.combine(first.replace(year=first.year + shift), time())
-    for found in rrulestr(text, dtstart=start):
-        if (day := found.date().replace(year=found.year - shift)) > last:
-            return
-        yield day
-    if found is None:
-        raise ValueError("its RRULE matches no date")
