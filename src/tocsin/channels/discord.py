@@ -36,7 +36,7 @@ _MARKUP = re.compile(
     r"[\\*~`|<\[\]]"
     r"|(?<![^\W_])_|_(?![^\W_])"  # but not within a word, where push texts show the escape
     r"|@(?=\S)|:(?=//|[a-z_+-][\w+-]*:)|(?<!\d):(?=\d[\w+-]*:)"  # an emoji, but not a time
-    r"|^\s*(?:[#>+-]|\d+(?=\.))",  # headings, quotes and lists
+    r"|^[^\S\n]*(?:[#>+-]|\d+(?=\.))",  # headings, quotes and lists
     re.MULTILINE | re.IGNORECASE,
 )
 _URL_DELIMITERS = re.compile(r"[()<>\\'\"]")

@@ -19,7 +19,7 @@ _MAX_TEXT = 64
 _NUMBER = r"(\d+(?:[.,]\d+)?)"
 _UNITS = (("w", 604_800_000), ("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000))
 _WORDS = re.compile(
-    r"\s*".join(f"(?:{_NUMBER}{unit})?" for unit, _ in _UNITS) + rf"\s*(?:{_NUMBER}ms)?",
+    "^" + "".join(rf"(?:{_NUMBER}{unit}\s*)?" for unit, _ in _UNITS) + f"(?:{_NUMBER}ms)?",
     re.ASCII | re.IGNORECASE,
 )
 _ISO = re.compile(
@@ -27,7 +27,7 @@ _ISO = re.compile(
     rf"(?:T(?=\d)(?:{_NUMBER}H)?(?:{_NUMBER}M)?(?:{_NUMBER}S)?)?",
     re.ASCII | re.IGNORECASE,
 )
-_ISO_CALENDAR = re.compile(r"P[\d.,]*(\d+[YM])[^T]*(T.*)?", re.ASCII | re.IGNORECASE)
+_ISO_CALENDAR = re.compile(r"P[\d.,]*\d[YM][^T]*(T.*)?", re.ASCII | re.IGNORECASE)
 _LONE_M = re.compile(rf"{_NUMBER}M", re.ASCII)
 _SECONDS = re.compile(_NUMBER, re.ASCII)
 _WORD_SIZES = (*(size for _, size in _UNITS), 1)

@@ -1,5 +1,6 @@
 """Explanations of common JSON syntax errors."""
 
+from collections import Counter
 from typing import Any
 
 _QUOTES = frozenset("\u201c\u201d\u201e\u2018\u2019\u00ab\u00bb")
@@ -16,8 +17,8 @@ def reject_repeated_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     """Build a dict as an ``object_pairs_hook``; raise ``RepeatedKey(key)`` for a duplicate key."""
     values = dict(pairs)
     if len(values) < len(pairs):
-        names = [name for name, _ in pairs]
-        raise RepeatedKey(next(name for name in names if names.count(name) > 1))
+        counts = Counter(name for name, _ in pairs)
+        raise RepeatedKey(next(name for name, count in counts.items() if count > 1))
     return values
 
 

@@ -45,7 +45,7 @@ _FIELDS = (
 
 _FROM_AWS = "Import the deployed schedules: aws events list-rules, or aws scheduler get-schedule"
 _AS_CRONTAB = "Write its jobs as crontab lines, and import those."
-_UNSUPPORTED = (
+_UNSUPPORTED_PATTERNS = (
     (
         "CloudFormation",
         r"""^[{ \t]*"?(?:AWSTemplateFormatVersion"?[ \t]*:|Type"?[ \t]*:[ \t"']*AWS::)""",
@@ -57,6 +57,10 @@ _UNSUPPORTED = (
     ("Nomad", r'^job "[^"\n]*"[ \t]*\{', _AS_CRONTAB),
 )
 """The name and pattern of formats that people try, with what to do instead."""
+
+_UNSUPPORTED = [
+    (name, re.compile(pattern, re.MULTILINE), hint) for name, pattern, hint in _UNSUPPORTED_PATTERNS
+]
 
 _TERRAFORM = re.compile(
     r'^[ \t]*(?:(?:resource|variable|module|provider|data)[ \t]+(?:"|\w[\w "-]*\{)'
@@ -83,7 +87,7 @@ def detect_text_format(text: str) -> Format | None:
     is_terraform = _TERRAFORM.search(text)
     is_wrapper = re.search(r"\b(?:apiVersion|terraform_version)\b|^resource ", text, re.MULTILINE)
     for name, pattern, hint in () if is_wrapper else _UNSUPPORTED:
-        if re.search(pattern, text, re.MULTILINE):
+        if pattern.search(text):
             raise InvalidFile(f"its format, {name}, is not supported", hint=hint or None)
     if _SYSTEMD_UNIT.search(text) and not is_yaml and not is_terraform:
         return Format.SYSTEMD

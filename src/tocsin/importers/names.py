@@ -54,7 +54,7 @@ _SUBCOMMAND = re.compile(r"[a-z][a-z_:-]+")
 _EXTENSION = re.compile(r"\.(sh|bash|py|pl|php|rb|js|mjs|ts|jar|R|exe|phar)$")
 _URL = re.compile(r"[^:/?#]+://([^/?#]*)([^?#]*)(?:\?([^#]*))?")
 _ROUTING_SEGMENT = re.compile(r"api|v\d+|crons?|jobs?|tasks?|internal|(web)?hooks?")
-_OPAQUE_SEGMENT = re.compile(r"(?=.*\d)[^ ]{20,}|.*[${].*")
+_OPAQUE_SEGMENT = re.compile(r"(?=.*\d)[^ ]{20,}|[^${\n]*[${].*")
 """Path segments that may be tokens or templates, which must not end up in a name."""
 _GENERIC_SEGMENT = re.compile(
     r"[\d._-]*|all|api|check|clean-?up|cron|daily|execute|health|hook|hourly|index|now|ping|process"

@@ -30,7 +30,7 @@ NETWORK_ERRORS = ["connection", "dns", "tls", "timeout", "protocol"]
 ANY_FAILURE = [*NETWORK_ERRORS, "3xx", "4xx", "5xx"]
 ALWAYS_VERIFIED = "certificates are always checked; set SSL_CERT_FILE on the nodes to trust your CA"
 
-_PARAMETER = re.compile(r'([\w-]+)(?:=|": ?")$')
+_PARAMETER = re.compile(r'([\w-]{1,40})(?:=|": ?")$')
 _BODY_FIELD = re.compile(r'(?<![^&"])([\w-]{1,60})(?:=|"\s*:\s*")([^&"]+)')
 
 

@@ -9,8 +9,7 @@ from starlette.requests import Request
 from tocsin.api.http.body import parse_json, read_bytes
 from tocsin.api.http.warnings import ignore_fields
 from tocsin.domain.errors import FieldProblem, InvalidInput
-from tocsin.services.jobs.targets.http import nesting_depth
-from tocsin.services.jobs.targets.http_schema import MAX_DEPTH
+from tocsin.services.common.nesting import MAX_DEPTH, require_depth
 
 _CRON = {
     5: "minute, hour, day, month, day of the week",
@@ -24,8 +23,7 @@ class RequestFields:
     def __init__(self, data: object) -> None:
         if not isinstance(data, dict):
             raise InvalidInput.of("", "must be an object", "type")
-        if nesting_depth(data, MAX_DEPTH) > MAX_DEPTH:
-            raise InvalidInput.of("", f"must be nested at most {MAX_DEPTH} levels deep", "too_deep")
+        require_depth(data, MAX_DEPTH, "")
         self._data: Mapping[str, Any] = {
             name: value for name, value in data.items() if value is not None
         }

@@ -17,9 +17,8 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import ErrorKind, State
 from tocsin.domain.executions.output import MAX_APPEND, MAX_OFFSET
 from tocsin.domain.jobs.model import Json
+from tocsin.services.common.nesting import MAX_DEPTH, require_depth
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.services.jobs.targets.http import nesting_depth
-from tocsin.services.jobs.targets.http_schema import MAX_DEPTH
 
 MAX_RESULT: Final = 64 * 1_024
 """The maximum size of a reported result, in bytes."""
@@ -102,10 +101,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
 def _read_result(data: Json) -> WorkerResult:
     report = validate_input(RunResultIn, data)
-    if nesting_depth(data, MAX_DEPTH) > MAX_DEPTH:
-        raise InvalidInput.of(
-            "details", f"must be nested at most {MAX_DEPTH} levels deep", "too_deep"
-        )
+    require_depth(data, MAX_DEPTH, "details")
     status, error = report["status"], report.get("error")
     if status == "succeeded" and error:
         raise InvalidInput.of("error", "conflicts with the status succeeded", "conflict")

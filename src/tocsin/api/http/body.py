@@ -17,6 +17,8 @@ RAISE_LIMIT = "split it, or raise the server's limit (TOCSIN_MAX_BODY, TOCSIN_MA
 NDJSON_TYPES = frozenset({"application/x-ndjson", "application/ndjson", "application/jsonl"})
 """Media types of newline-delimited JSON."""
 
+_Path = tuple[str | int, ...]
+
 _READ = "tocsin.body_read"
 
 MAX_WALK = 200
@@ -147,8 +149,10 @@ def _invalid_json_error(
 
 
 def _reject_nul(value: object) -> None:
-    for path in _find_fields_with_nul(value, "", MAX_WALK):
-        raise InvalidInput.of(path, "holds the character U+0000", "invalid")
+    for path in _find_fields_with_nul(value, ()):
+        raise InvalidInput.of(
+            ".".join(str(part)[:100] for part in path), "holds the character U+0000", "invalid"
+        )
 
 
 def _reject_compressed(request: Request) -> None:
@@ -174,22 +178,20 @@ def _check_media_type(request: Request) -> None:
         )
 
 
-def _find_fields_with_nul(value: object, path: str, depth: int) -> Iterator[str]:
+def _find_fields_with_nul(value: object, path: _Path) -> Iterator[_Path]:
     if isinstance(value, str):
         if "\0" in value:
             yield path
-    elif depth == 0:
+    elif len(path) == MAX_WALK:
         yield path
     elif isinstance(value, dict):
         for key, item in value.items():
             if "\0" in key:
                 yield path
-            yield from _find_fields_with_nul(item, f"{path}.{key}" if path else key, depth - 1)
+            yield from _find_fields_with_nul(item, (*path, key))
     elif isinstance(value, list):
         for index, item in enumerate(value):
-            yield from _find_fields_with_nul(
-                item, f"{path}.{index}" if path else str(index), depth - 1
-            )
+            yield from _find_fields_with_nul(item, (*path, index))
 
 
 def _body_too_large_error(limit: int, remedy: str) -> RequestRejected:

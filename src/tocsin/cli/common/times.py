@@ -8,7 +8,7 @@ from tocsin.domain.duration import parse_duration
 from tocsin.domain.instant import DAY, Millis, format_instant, parse_instant
 from tocsin.domain.schedule.zone_rules import local_rules
 
-_RELATIVE = re.compile(r"(?:in\s+|\+\s*)(.+)", re.IGNORECASE)
+_RELATIVE = re.compile(r"(?:in\s|\+)\s*(\S.*)", re.IGNORECASE)
 _CLOCK = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d))?")
 _DATE = re.compile(r"(\d{4}-\d\d-\d\d)(?:[T ](\d{1,2}):(\d\d)(?::(\d\d))?)?")
 _STEPS = (("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000))

@@ -10,7 +10,11 @@ from pathlib import Path
 
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.files.text_input import read_input
-from tocsin.importers.commands.unit_commands import expand_specifiers, unit_specifiers
+from tocsin.importers.commands.unit_commands import (
+    expand_specifiers,
+    template_name,
+    unit_specifiers,
+)
 from tocsin.importers.discovery.timers import service_name
 from tocsin.importers.errors import Untranslatable
 
@@ -86,7 +90,7 @@ def _find_account(file: Path, user: str | None) -> tuple[str | None, str, int]:
             return account.pw_name, found[1], account.pw_uid
     if not found:
         return None, f"/home/{user}", -1
-    return Path(found[1]).name, re.sub(r".*(?=/home/[^/]+$|/root$)", "", found[1], count=1), -1
+    return Path(found[1]).name, re.sub(r"^.*(?=/home/[^/]+$|/root$)", "", found[1]), -1
 
 
 def _find_search_path(file: Path, home: str, uid: int) -> "_SearchPath | None":
@@ -132,7 +136,7 @@ class _SearchPath:
         )
 
     def _find(self, name: str) -> Path | None:
-        files = (folder / own for own in (name, _template(name)) for folder in self.folders)
+        files = (folder / own for own in (name, template_name(name)) for folder in self.folders)
         return next((file for file in files if file.is_symlink() or file.exists()), None)
 
     def _follow(self, file: Path) -> Path:
@@ -182,10 +186,6 @@ def _list_files(folder: Path, kind: str) -> list[Path]:
     return [file for file in files if file.suffix == f".{kind}" and not file.name.startswith(".")]
 
 
-def _template(name: str) -> str:
-    return re.sub(r"@.+\.", "@.", name)
-
-
 def _with_instance(name: str, other: str) -> str:
     return name.replace("@.", f"@{unit_specifiers(other)['i']}.")
 
@@ -195,6 +195,6 @@ def _iter_drop_in_names(name: str) -> Iterator[str]:
     yield name
     prefix, _, instance = Path(name).stem.partition("@")
     if instance:
-        yield from _iter_drop_in_names(_template(name))
+        yield from _iter_drop_in_names(template_name(name))
     if shorter := prefix.removesuffix("-").rpartition("-")[0]:
         yield from _iter_drop_in_names(f"{shorter}-{instance and '@'}{instance}{Path(name).suffix}")

@@ -115,7 +115,11 @@ def format_value(setting: Setting, value: Any) -> str:
 
 def hide_password(text: str) -> str:
     """Mask passwords in a URL's user info and query."""
-    before = re.sub(r"(?<=://)([^:/@\s]*):\S*@", r"\1:********@", text)
+    before = re.sub(
+        r"(?<=://)([^:/@\s]*):(?:(\S*@)|\S*)",
+        lambda found: f"{found[1]}:********@" if found[2] else found[0],
+        text,
+    )
     return re.sub(r"(?i)(?<=password=)[^&\s]+", "********", before)
 
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from tocsin.cli.imports.runner_files import current_user
 from tocsin.domain.resources.import_source import PIPE
 
-_REMOTE = re.compile(r"^\s*url *= *\S*?([\w.-]+?)(?:\.git)?/?\s*$", re.MULTILINE)
+_REMOTE = re.compile(r"^[ \t]*url *= *\S*?(?<![\w.-])([\w.-]+?)(?:\.git)?/?[ \t\r]*$", re.MULTILINE)
 
 
 def identify_source(path: str, *, is_per_host: bool) -> str:

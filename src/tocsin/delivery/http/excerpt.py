@@ -7,6 +7,10 @@ from tocsin.delivery.http.headers import ResponseHeaders
 
 _CONTROL_BYTES = bytes(b for b in range(0x20) if b not in b"\t\n\r") + b"\x7f"
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
+_BYTE_ORDER_MARKS = {
+    "utf-16": (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE),
+    "utf-32": (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE),
+}
 _COMPRESSED = re.compile(r"<[^<>]{0,40}, \d+ bytes>")
 
 
@@ -31,9 +35,12 @@ def decode_excerpt(
         name = _CONTROL.sub("", section.encoding)[:40]
         return f"<{name}, {size} bytes>"
     try:
-        decoder = codecs.getincrementaldecoder(section.charset)("replace")
+        charset = codecs.lookup(section.charset).name
     except LookupError:  # a well-formed but unknown name, such as iso-8859-99
-        decoder = codecs.getincrementaldecoder("utf-8")("replace")
+        charset = "utf-8"
+    if not start.startswith(_BYTE_ORDER_MARKS.get(charset, b"")):
+        charset += "-le"  # As in browsers. Python's decoder would raise an error.
+    decoder = codecs.getincrementaldecoder(charset)("replace")
     # Drop a partial character left at the end by truncation.
     text = decoder.decode(start, final=not truncated)
     return _CONTROL.sub(_replace_control_character, text)

@@ -141,7 +141,7 @@ def why_never_matches(rule: RoleRule, issuers: Sequence[str]) -> str | None:
             return f"the quotes in {one} are compared as well; remove them"
         if "*" in one.value and not one.is_pattern:
             return f"= compares * literally; for a pattern write {one.claim}~={one.value}"
-        if re.search(r"&&[^=\s]+=|&& [^=\s]+=", one.value):
+        if re.search(r"&& ?[^=\s]{1,200}=", one.value):
             return "&& needs a space on each side"
         if one.claim in _SCOPES and " " in one.value:
             return "a scope has no spaces; join several with &&"

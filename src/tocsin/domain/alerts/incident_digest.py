@@ -12,7 +12,7 @@ from tocsin.domain.instant import Millis
 MAX_INCIDENTS = 5_000
 """The maximum number of incidents in one digest, because one transaction writes them all."""
 
-_VARIABLE_WORD = re.compile(r"\w*\d\w*")
+_VARIABLE_WORD = re.compile(r"\b[^\W\d]*\d\w*")
 
 
 def sort_rarest_first(incidents: Sequence[Incident]) -> tuple[Incident, ...]:

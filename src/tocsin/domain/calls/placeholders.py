@@ -35,8 +35,11 @@ SECRET = "secret."  # noqa: S105  # of a placeholder
 Values: TypeAlias = Mapping[str, str]
 """The value of each placeholder by name, including each ``secret.NAME`` that is used."""
 
+_MAX_CACHED = 4_096
+"""Longer templates would let a few thousand requests fill the memory."""
+
 _OPEN = "{{"
-_TOKEN = re.compile(r"\{\{\{\{|\{\{\s*([^{}]*?)\s*\}\}|\{\{")
+_TOKEN = re.compile(r"\{\{\{\{|\{\{([^{}]*)\}\}|\{\{")
 _SECRET_NAME = re.compile(r"[A-Za-z][A-Za-z0-9_-]{0,99}")
 SECRET_REFERENCE = re.compile(rf"\{{\{{\s*secret\.({_SECRET_NAME.pattern})\s*\}}\}}")
 """Matches a secret's placeholder, and captures the name."""
@@ -67,7 +70,7 @@ class Template:
         """Parse a template; raises ``ValueError`` for an unknown or unclosed placeholder."""
         if _OPEN not in text:
             return cls((text,), ())
-        return _parsed(text)
+        return _parsed(text) if len(text) <= _MAX_CACHED else cls._parse(text)
 
     @classmethod
     def _parse(cls, text: str) -> "Template":
@@ -77,14 +80,14 @@ class Template:
         for token in _TOKEN.finditer(text):
             literal += text[end : token.start()]
             end = token.end()
-            name = token[1]
-            if name is None:
+            if token[1] is None:
                 if token[0] == _OPEN:
                     raise ValueError(
                         "has a {{ without its }}; write {{{{ where a literal {{ is meant"
                     )
                 literal += _OPEN
                 continue
+            name = token[1].strip()
             if _DATE_OR_PARAM.fullmatch(name):
                 name = name.replace(" ", "")
             elif name not in NAMES and not is_secret_name(name.removeprefix(SECRET), name):
@@ -226,7 +229,7 @@ def find_templates(value: object) -> list[Template]:
     values, found = [value], []
     for one in values:
         if isinstance(one, str) and _OPEN in one:
-            found.append(_parsed(one))
+            found.append(Template.parse(one))
         elif isinstance(one, (list, dict)):
             values += one.values() if isinstance(one, dict) else one
     return found

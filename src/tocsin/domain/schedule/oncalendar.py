@@ -30,7 +30,7 @@ _EPOCH = datetime(1970, 1, 1, tzinfo=UTC)
 _ALIASES = {"anually": "yearly"} | dict.fromkeys(
     ("semi-annually", "biannually", "bi-annually"), "semiannually"
 )
-_STEPPED = re.compile(r"([0-9]+)(?:\.\.([0-9]+))?/([0-9]+)")
+_STEPPED = re.compile(r"(?<![0-9])([0-9]+)(?:\.\.([0-9]+))?/([0-9]+)")
 _CRON_RANGES = (range(60), range(60), range(24), range(1, 32), range(1, 13), range(7))
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from tocsin.domain.access.permissions import ALL_NAMESPACES, is_namespace
 
 _LOCATION = re.compile(r"file:/.+|vault:[^#%?\\]+")
-_SOURCE = re.compile(r"file:(?P<file>.+)|vault:(?P<vault>[^#]+/data/[^#]+)#(?P<field>.+)")
+_SOURCE = re.compile(r"file:(?P<file>.+)|vault:(?=[^#]+?/data/[^#])(?P<vault>[^#]+)#(?P<field>.+)")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -10,7 +10,7 @@ from tocsin.domain.secrets.credential_patterns import mask_credentials
 MASK = "********"
 
 _PLACEHOLDER = re.compile(r"(?:(?:Bearer|Basic|Token) )?\{\{ ?[a-z_]+(?:\.[A-Za-z0-9_.-]+)? ?\}\}")
-_QUERY = re.compile(r"(?<=[?&;])([^=&;#]*)=([^&;#]*)")
+_QUERY = re.compile(r"(?<=[?&;])([^=&;#]*)(?:=([^&;#]*))?")
 _WORD = re.compile(r"(?<![^/?&;=#])[^/?&;=#{}]{8,}(?![^/?&;=#])")
 """Matches a path segment, or the name or value of a query parameter."""
 _MIXED_ALPHANUMERIC = re.compile(r"[A-Za-z][0-9]+[A-Za-z]|[0-9][A-Za-z]+[0-9]")
@@ -52,6 +52,8 @@ def url_for_display(url: str) -> str:
 
 
 def _masked_parameter(match: re.Match[str]) -> str:
+    if match[2] is None:
+        return match[0]
     return f"{match[1]}={mask_sensitive(match[2], unquote_plus(match[1]))}"
 
 

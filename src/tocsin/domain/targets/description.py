@@ -17,7 +17,7 @@ _MASKING_MARGIN = 8_000
 """Characters beyond an excerpt that are masked with it, so that no cut hides a credential."""
 
 _TRACEBACK = "Traceback (most recent call last)"
-_NUMBERED_WORD = re.compile(r"\w*\d\w*")
+_NUMBERED_WORD = re.compile(r"\b[^\W\d]*\d\w*")
 
 
 class AttemptDescription(Value, frozen=True, kw_only=True):

@@ -22,7 +22,7 @@ _TABLE_WITH_CRON = re.compile(
     rf'^\[commands\."?([\w.-]+)"?\]\n# {_CRON_COMMENT}(.*?)(?: in (.*))?$', re.MULTILINE
 )
 _FITS_LITERAL_STRING = re.compile(r"(?:[\n -&(-~]|'(?!''|\Z))*")
-_PASSWORD_IN_URL = re.compile(r"://[^/@\s]*:[^/@\s]+@")
+_PASSWORD_IN_URL = re.compile(r"://[^/@\s:]*:[^/@\s]+@")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -12,6 +12,7 @@ from tocsin.importers.commands.unit_commands import (
     convert_commands,
     expand_specifiers,
     split_words,
+    template_name,
     unit_specifiers,
 )
 from tocsin.importers.discovery.calendar import parse_timespan
@@ -93,7 +94,7 @@ def _add_job(
             raise Untranslatable("it is a template; pass --set instance=VALUE")
         stem += options.variables["instance"]
     unit = expand_specifiers(service_name(units[name], stem), unit_specifiers(f"{stem}.timer"))
-    text = units.get(unit) or units.get(re.sub(r"@.+\.", "@.", unit))
+    text = units.get(unit) or units.get(template_name(unit))
     if text is None:
         raise Untranslatable(f"{unit} is missing; pass: systemctl cat {name} {unit}")
     service = parse_unit(text)

@@ -25,6 +25,12 @@ class _CommandLine:
     expands_variables: bool
 
 
+def template_name(unit: str) -> str:
+    """Return the name of an instance's template, as ``a@.timer`` for ``a@b.timer``."""
+    prefix, _, instance = unit.partition("@")
+    return f"{prefix}@.{instance.rpartition('.')[2]}" if "." in instance else unit
+
+
 def unit_specifiers(unit: str) -> dict[str, str]:
     """Return the specifiers that follow from a unit's name."""
     stem = PurePosixPath(unit).stem

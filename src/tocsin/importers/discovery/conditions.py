@@ -9,7 +9,7 @@ SKIP_IF_FALSE = "|| exit $(($? > 1))"
 """Ends a script with success if the test before it is false, and with a failure if it is broken."""
 
 _TEST = re.compile(r"\s*(?:\[\[?|(?:/usr/bin/)?test|expr|command -v) |\s*\(\(")
-_READS_DATE = re.compile(r"(?:\$\(|`) *(?:\w+=\S+ )?(?:/usr)?(?:/bin/)?date\b")
+_READS_DATE = re.compile(r"(?:\$\(|`) *(?:\w+=\S{1,200} )?(?:/usr)?(?:/bin/)?date\b")
 _NONBLOCKING_LOCK = re.compile(r"\bflock(?: -\S+){0,3} (?:-[a-mo-z]*n|--nb|--non)")
 _LOCK_SUCCEEDS = re.compile(r"(?:-E|--conflict-exit-code)[ =]?0")
 

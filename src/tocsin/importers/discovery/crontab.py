@@ -39,7 +39,7 @@ _USER_NAME = re.compile(r"[A-Za-z_][\w.-]*", re.ASCII)
 _COMMON_USERS = frozenset(
     {"root", "www-data", "apache", "nobody", "postgres", "ubuntu", "ec2-user"}
 )
-_SETTING = re.compile(r"""\s*(?:"([^"]*)"|'([^']*)'|([^\s=#]+))[ \t]*=[ \t]*(.*)""", re.ASCII)
+_SETTING = re.compile(r"""\s*(?:"([^"]*)"|'([^']*)'|([^\s=#]+))[ \t]*=[ \t]*+(.*)""", re.ASCII)
 _JOB = re.compile(
     r"""(?P<when>[ \t]*-?(?:@\w+|(?:[^\s@#][^\s]*[ \t]+){4}[^\s]+)[ \t]+)(?P<command>\S.*)""",
     re.DOTALL | re.ASCII,

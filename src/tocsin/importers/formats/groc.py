@@ -32,7 +32,7 @@ def convert_groc_schedule(text: str) -> tuple[list[dict[str, str]], str]:
     The schedules have no time zone. Raises ``Untranslatable`` if the text is invalid or needs too
     many cron expressions.
     """
-    line = re.sub(r"\s*,\s*", ",", " ".join(text.lower().split()))
+    line = re.sub(" ?, ?", ",", " ".join(text.lower().split()))
     if interval := _INTERVAL.fullmatch(line):
         return _convert_interval(interval)
     specific = _SPECIFIC.fullmatch(line)

@@ -4,6 +4,7 @@ Any other ``{{`` is plain text here, because it may be part of a password.
 """
 
 import re
+from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
@@ -95,9 +96,11 @@ class ChannelSecrets:
 
         Errors of settings whose secret has no value yet are left out.
         """
-        reworded = []
+        reworded, used = [], defaultdict(list)
+        for field, name in self.secret_refs():
+            used[field].append(name)
         for problem in problems:
-            names = [name for field, name in self.secret_refs() if field == problem.field]
+            names = list(dict.fromkeys(used[problem.field]))
             if not names:
                 reworded.append(problem)
             elif all(name in values for name in names):

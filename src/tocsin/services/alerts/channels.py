@@ -24,6 +24,7 @@ from tocsin.services.common.documents import (
     DocumentContent,
     DocumentService,
 )
+from tocsin.services.common.nesting import MAX_DEPTH, require_depth
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.secrets.cache import Vault
@@ -107,6 +108,7 @@ class ChannelService(DocumentService[_Store]):
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
         fields = validate_input(ChannelIn, data, READ_ONLY)
+        require_depth(fields.get("settings"), MAX_DEPTH, "settings")
         kind = self._kinds.get(fields["kind"])
         if kind is None:
             choices = ", ".join(self._kinds)

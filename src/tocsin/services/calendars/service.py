@@ -29,6 +29,7 @@ from tocsin.services.calendars.definitions import read_calendar_and_import
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.if_match import VersionCondition
+from tocsin.services.common.nesting import MAX_DEPTH, require_depth
 from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
@@ -157,6 +158,8 @@ class CalendarService(DocumentService[_Store]):
         previous = old if self._keeps_holidays else None
         read = partial(read_calendar_and_import, data, now=self._now(), previous=previous)
         if any(map(require_object(data).get, _SLOW_FIELDS)):
+            for field, value in require_object(data).items():  # A deep one cannot be pickled.
+                require_depth(value, MAX_DEPTH, field[:100])
             calendar, imported = await self._offload(self._scope, read)
         else:
             calendar, imported = read()

@@ -26,9 +26,13 @@ _ABSENT = msgspec.Raw()
 @dataclass(frozen=True, slots=True)
 class _LargeJson:
     text: msgspec.Raw
+    large_members: "dict[str, _LargeJson]"
+    """Each search reads all of the text, and the paths of parameters often begin alike."""
 
     def member(self, step: str) -> object:
         """Return one member or element, and skip the others without building them."""
+        if step in self.large_members:
+            return self.large_members[step]
         first = bytes(memoryview(self.text)[:1])
         if first == b"{":
             shape = _object_with(step)
@@ -37,7 +41,10 @@ class _LargeJson:
         else:
             return MISSING
         found = msgspec.json.decode(self.text, type=shape).value
-        return _load_json(found) if len(found) else MISSING
+        member = _load_json(found) if len(found) else MISSING
+        if isinstance(member, _LargeJson):
+            self.large_members[step] = member
+        return member
 
 
 def parse_body(body: bytes, content_type: str) -> object:
@@ -81,7 +88,7 @@ def _load_json(text: bytes | msgspec.Raw) -> object:
         return json.loads(bytes(text), parse_int=str, parse_float=str)
     if isinstance(text, bytes):
         text = msgspec.json.decode(text.removeprefix(b"\xef\xbb\xbf"), type=msgspec.Raw)
-    return _LargeJson(text)
+    return _LargeJson(text, {})
 
 
 @lru_cache(maxsize=256)

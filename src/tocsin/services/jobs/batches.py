@@ -27,12 +27,13 @@ from tocsin.domain.schedule.parsing import parse_schedule_cached
 from tocsin.domain.targets.base import Target, lane_for_key
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.services.common.ids import is_name
+from tocsin.services.common.nesting import MAX_DEPTH
 from tocsin.services.jobs.definitions import JobDefaults, read_definition, read_metadata
 from tocsin.services.jobs.minimum_interval import require_min_interval
 from tocsin.services.jobs.schemas import MAX_DESCRIPTION, TargetIn
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults
 from tocsin.services.jobs.targets.http import check_json_body, url_problems
-from tocsin.services.jobs.targets.http_schema import MAX_BODY, MAX_DEPTH, MAX_URL
+from tocsin.services.jobs.targets.http_schema import MAX_BODY, MAX_URL
 from tocsin.services.jobs.targets.registry import read_target
 from tocsin.store.port import NewJob
 

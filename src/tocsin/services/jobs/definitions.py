@@ -31,6 +31,7 @@ from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.services.common.durations import read_duration, read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
+from tocsin.services.common.nesting import nesting_depth
 from tocsin.services.common.validation import add_problem, drop_redundant_problems, validate_partial
 from tocsin.services.jobs.dependencies import read_after, read_wait
 from tocsin.services.jobs.minimum_interval import LOWEST_MIN_INTERVAL, require_min_interval
@@ -46,7 +47,6 @@ from tocsin.services.jobs.schemas import (
     RetryIn,
 )
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults
-from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.jobs.targets.registry import drop_replaced_fields, read_target
 
 MAX_GRACE: Millis = 7 * DAY

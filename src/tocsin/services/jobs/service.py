@@ -28,6 +28,7 @@ from tocsin.services.calendars.lookup import with_calendar
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.masking import masked_definition, masked_diff
+from tocsin.services.common.nesting import nesting_depth
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.common.upgrade_guard import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
@@ -50,7 +51,6 @@ from tocsin.services.jobs.indirect_changes import IndirectChanges, require_reach
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
 from tocsin.services.jobs.stream import JobStream
-from tocsin.services.jobs.targets.http import nesting_depth
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import (

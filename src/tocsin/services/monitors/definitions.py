@@ -17,8 +17,10 @@ from tocsin.domain.schedule.when_closed_and_repeat import DAY_FIELDS
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.links import read_links
+from tocsin.services.common.nesting import require_depth
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.definitions import merge_objects, read_metadata, read_tags
+from tocsin.services.jobs.schemas import MAX_METADATA_DEPTH
 from tocsin.services.monitors.schemas import READ_ONLY, MonitorIn
 
 MAX_PERIOD: Millis = 366 * DAY
@@ -121,6 +123,7 @@ def apply_patch(before: Mapping[str, Any], patch: Mapping[str, Any]) -> dict[str
     merged = dict(before)
     for name, value in patch.items():
         if name == "metadata" and isinstance(value, dict) and isinstance(before.get(name), dict):
+            require_depth(value, MAX_METADATA_DEPTH, name)
             merged[name] = merge_objects(before[name], value)
         elif value is None:
             merged.pop(name, None)

@@ -11,6 +11,7 @@ from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
+from tocsin.services.common.nesting import MAX_DEPTH, nesting_depth
 from tocsin.services.common.scope import CallerScope, ScopedService
 from tocsin.services.common.validation import add_problem, require_object
 from tocsin.services.monitors.json_reports import Sender, error_summary, sanitize_text
@@ -139,8 +140,6 @@ class RegistrationService(ScopedService):
         if status is None:
             choices = ", ".join(STATUSES)
             raise InvalidInput.of("status", f"must be one of {choices}", "not_one_of")
-        details = fields.get("metadata")
-        text = None if details is None else orjson.dumps(details).decode()
         now = self._now()
         report = Report(
             id=self._new_id(),
@@ -149,7 +148,7 @@ class RegistrationService(ScopedService):
             client_time=read_timestamp(fields.get("timestamp"), now),
             duration=_read_duration(fields.get("execution_time_ms")),
             error=error_summary(coerce_text(fields.get("error_message"), 100_000)),
-            details=None if text is None or len(text) > MAX_DETAILS else text,
+            details=_encode_details(fields.get("metadata")),
             continues=status is ReportStatus.STARTED,
             pending=status is ReportStatus.LOG,
             host=sender.host,
@@ -247,9 +246,21 @@ def status_name(report: Report) -> str:
     return _STATUS_NAMES[report.status]
 
 
+def _encode_details(details: object) -> str | None:
+    """Encode a report's attached JSON. If it is too long or too deep, the report counts without."""
+    try:
+        text = orjson.dumps(details).decode()
+    except orjson.JSONEncodeError:
+        return None
+    return None if details is None or len(text) > MAX_DETAILS else text
+
+
 def read_details(text: str | None) -> Any:
-    """Decode a report's attached JSON."""
-    return None if text is None else orjson.loads(text)
+    """Decode a report's attached JSON, unless it could be too deep to encode within a response."""
+    if text is None:
+        return None
+    details = orjson.loads(text)
+    return orjson.Fragment(text) if nesting_depth(details, MAX_DEPTH) > MAX_DEPTH else details
 
 
 def _read_text(

@@ -202,6 +202,8 @@ def text(
         ("Zoë".encode("latin-1"), "text/plain; charset=ISO-8859-1", "Zoë"),
         ("Zoë".encode("cp1252"), 'text/plain; charset="windows-1252"', "Zoë"),
         ("hi".encode("utf-16"), "text/plain; charset=utf-16", "hi"),
+        ("hi".encode("utf-16-le"), "text/plain; charset=utf-16", "hi"),
+        ("hi".encode("utf-32-le"), "text/plain; charset=UTF32", "hi"),
         ("日本".encode("shift_jis"), "text/html;charset=Shift_JIS", "日本"),
         (b"a\xffb", "text/plain", "a\ufffdb"),
         (b"a\xffb", "text/plain; charset=ascii", "a\ufffdb"),

@@ -26,6 +26,7 @@ from tocsin.domain.targets.http import (
     TargetAuth,
 )
 from tocsin.services.common.durations import read_duration
+from tocsin.services.common.nesting import MAX_DEPTH, nesting_depth
 from tocsin.services.common.validation import add_problem
 from tocsin.services.jobs.targets.base import (
     HostCheck,
@@ -35,12 +36,12 @@ from tocsin.services.jobs.targets.base import (
     target_problem,
 )
 from tocsin.services.jobs.targets.deferral import read_deferral
-from tocsin.services.jobs.targets.http_schema import MAX_BODY, MAX_DEPTH, AuthIn, HttpIn, HttpOut
+from tocsin.services.jobs.targets.http_schema import MAX_BODY, AuthIn, HttpIn, HttpOut
 
 _URL = re.compile(r"(https?)://([^/?#]*)([/?][^#]*)?(#.*)?", re.IGNORECASE | re.DOTALL)
 _CONTROL = re.compile(r"[\x00-\x1f\x7f]")
 _UNSEEN = "\u00a0\u00ad\u1680\u2000-\u200f\u2028-\u202f\u205f-\u206f\u3000\ufeff"
-_INVISIBLE = re.compile(rf"^ +| +$|[{_UNSEEN}]+")
+_INVISIBLE = re.compile(rf"^ +|(?<! ) +$|[{_UNSEEN}]+")
 """Invisible characters from copying and pasting a URL."""
 _HOST = re.compile(r"[a-z0-9_]([a-z0-9_.-]*[a-z0-9_])?\.?")
 _TOKEN = re.compile(r"[A-Za-z0-9!#$%&'*+.^_`|~-]{1,100}")
@@ -204,23 +205,6 @@ def check_json_body(
     return written
 
 
-def nesting_depth(value: Json, limit: int) -> int:
-    """Return the nesting depth of a JSON value; counting stops once it exceeds ``limit``."""
-    if isinstance(value, dict):
-        inner = value.values()
-    elif isinstance(value, list):
-        inner = value  # type: ignore[assignment]  # both are iterables of Json
-    else:
-        return 0
-    if limit <= 0:
-        return 1
-    deepest = 0
-    for item in inner:
-        if isinstance(item, (dict, list)):
-            deepest = max(deepest, nesting_depth(item, limit - 1))
-    return deepest + 1
-
-
 def _read_body(data: Mapping[str, object], problems: Problems, limit: int) -> tuple[BodyKind, Json]:
     found = [(name, kind) for kind, name in BODY_FIELDS.items() if data.get(name) is not None]
     if not found:
@@ -353,7 +337,7 @@ def _port_problem(port: str) -> str | None:
 def _read_headers(headers: Mapping[str, str], problems: Problems) -> tuple[tuple[str, str], ...]:
     seen: set[str] = set()
     for name, value in headers.items():
-        wrong = _header_name_problem(name)
+        wrong = _header_name_problem(name[:101])  # No valid name is as long, and it is cached.
         if wrong is not None:
             problems.append(target_problem(f"headers.{name[:100]}", *wrong))
             continue

@@ -13,7 +13,6 @@ MAX_BODY: Final = 262_144
 
 MAX_SQS_BODY: Final = 1_048_576
 
-MAX_DEPTH: Final = 64
 """How deep the JSON of a body may be nested."""
 
 MAX_URL: Final = 8_192
