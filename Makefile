@@ -2,7 +2,7 @@
 # `make` alone lists the targets.
 
 .DEFAULT_GOAL := help
-.PHONY: help run quick test test-all programs lint check audit bench bench-tools profile format docs clean \
+.PHONY: help run quick test test-all fuzz programs lint check audit bench bench-tools profile format docs clean \
 	ui client screenshots
 
 # The recipes and the tests use the POSIX utilities.
@@ -50,6 +50,11 @@ test: $(SYNCED)  ## Run the static checks and the tests; install what they need
 
 test-all: $(SYNCED)  ## The same, with every fault on every store and more seeds
 	@$(BIN)/python -m tests.suite --exhaustive $(or $(ARGS),--static)
+
+# atheris has wheels for few platforms, so it is installed only here.
+fuzz: $(SYNCED)  ## Fuzz the parsers and the API: ARGS="icalendar --seconds 300"
+	@$(UV) pip install --quiet --python $(BIN)/python "atheris>=3,<4"
+	$(BIN)/python -m tests.inputs.fuzz $(ARGS)
 
 programs: $(SYNCED)  ## Install programs that tests need: ARGS="postgres etcd"
 	@$(PROGRAMS) $(ARGS)

@@ -1,0 +1,143 @@
+"""Fuzzes the parsers and the API with atheris: ``make fuzz ARGS="icalendar api --seconds 300"``.
+
+It stops at an exception that a parser does not declare, at a status of 500, and at an input that
+takes too long. The corpus and such inputs are kept in ``.tools/fuzz``.
+"""
+
+import argparse
+import gc
+import logging
+import subprocess
+import sys
+import threading
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from pathlib import Path
+from types import FrameType, FunctionType
+from urllib.parse import parse_qsl, urlencode
+
+import atheris
+import structlog
+
+from tests.inputs.expressions import SOURCE
+from tests.inputs.readers import READERS
+from tests.inputs.server import Server
+
+FOLDER = Path(".tools/fuzz")
+API = "api"
+SLOW_SECONDS = 20
+
+Target = tuple[Callable[[bytes], None], Sequence[bytes]]
+
+
+def forbid_network(event: str, _: object) -> None:
+    """A mutated URL or address could name any host."""
+    if event in {"socket.connect", "socket.getaddrinfo", "socket.gethostbyname", "socket.sendto"}:
+        raise PermissionError("the fuzzer uses no network")
+
+
+def load_reader(name: str) -> Target:
+    reader = READERS[name]
+    return (
+        lambda data: reader(data.decode(errors="replace")[: reader.limit]),
+        [sample.encode() for sample in reader.samples],
+    )
+
+
+def load_api() -> Target:
+    """An input is one byte that selects the request, a line with the query, and the body."""
+    server = Server()
+    # These would end the key's access, or remove what the other requests need.
+    operations = [(method, path) for method, path in server.list_operations() if method != "delete"]
+    requests = [request for operation in operations for request in server.prepare(*operation)]
+    requests += server.prepare_undocumented()
+
+    def send(data: bytes) -> None:
+        if data:
+            query, _, body = data[1:].partition(b"\n")
+            request = requests[data[0] % len(requests)]
+            server.send(
+                replace(request, query=dict(parse_qsl(query.decode(errors="replace")))), body
+            )
+
+    def list_parameters(request) -> bytes:
+        operation = server.document["paths"].get(request.path, {}).get(request.method, {})
+        examples = {
+            parameter["name"]: value
+            for parameter in operation.get("parameters", ())
+            if parameter["in"] == "query"
+            for value in (
+                parameter["schema"].get("default"),
+                *parameter["schema"].get("examples", ()),
+            )
+            if value is not None
+        }
+        return urlencode(examples | request.query).encode()
+
+    return send, [
+        bytes([number]) + list_parameters(request) + b"\n" + request.content
+        for number, request in enumerate(requests)
+    ]
+
+
+def instrument(read: Callable[[bytes], None], samples: Sequence[bytes]) -> None:
+    """Trace the modules that the samples reach. To trace all of Tocsin would take minutes."""
+    files = set()
+
+    def record(frame: FrameType, *_: object) -> None:
+        files.add(frame.f_code.co_filename)
+
+    sys.setprofile(record)
+    threading.setprofile(record)
+    for sample in samples:
+        read(sample)
+    sys.setprofile(None)
+    threading.setprofile(None)
+    traced = {file for file in files if file.startswith(str(SOURCE)) and "/store/" not in file}
+    for function in gc.get_objects():
+        if type(function) is FunctionType and function.__code__.co_filename in traced:
+            atheris.instrument_func(function)
+
+
+def fuzz(name: str, seconds: int, inputs: Sequence[str]) -> None:
+    structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.plain_traceback
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR))
+    sys.addaudithook(forbid_network)
+    read, samples = load_api() if name == API else load_reader(name)
+    instrument(read, samples)
+    corpus = FOLDER / name
+    corpus.mkdir(parents=True, exist_ok=True)
+    for number, sample in enumerate(samples):
+        (corpus / f"sample-{number}").write_bytes(sample)
+    options = [
+        f"-max_total_time={seconds}",
+        f"-timeout={SLOW_SECONDS}",
+        f"-artifact_prefix={corpus}-",
+    ]
+    atheris.Setup(
+        [sys.argv[0], *options, "-verbosity=0", "-print_final_stats=1", *(inputs or [str(corpus)])],
+        read,
+    )
+    atheris.Fuzz()
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="make fuzz", description=__doc__)
+    parser.add_argument("names", nargs="*", help="`api`, or names in readers.py; by default all")
+    parser.add_argument("--seconds", type=int, default=30, help="for each name")
+    parser.add_argument("--replay", nargs="+", default=[], metavar="FILE", help="try only these")
+    arguments = parser.parse_args()
+    if len(arguments.names) == 1:
+        fuzz(arguments.names[0], arguments.seconds, arguments.replay)
+
+    failed = []
+    for name in arguments.names or [*READERS, API]:  # libFuzzer runs only once in a process.
+        print(f"Fuzzing {name}", flush=True)
+        command = [sys.executable, "-m", __spec__.name, name, f"--seconds={arguments.seconds}"]
+        if subprocess.run(command, check=False).returncode:
+            failed.append(name)
+    sys.exit(f"Failed: {' '.join(failed)}; the inputs are in {FOLDER}" if failed else 0)
+
+
+if __name__ == "__main__":
+    main()

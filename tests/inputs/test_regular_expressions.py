@@ -1,0 +1,87 @@
+"""Every regular expression in the source takes linear time, whatever the text."""
+
+import re
+
+import pytest
+
+from tests.inputs.backtracking import derive_texts
+from tests.inputs.expressions import Expression, find_expressions
+from tests.inputs.growth import find_growth
+from tests.support import scale
+from tocsin.domain import formats
+from tocsin.domain.schedule import dialects
+from tocsin.domain.secrets.value_masking import Mask
+
+LENGTH = 2_000
+FLOOR = 0.0002
+"""At that length, the quickest quadratic expression takes several times as long."""
+
+
+def capture(call):
+    """Return the expressions that a call compiles."""
+    compiled, original = [], re._compile
+
+    def record(*arguments):
+        compiled.append(original(*arguments))
+        return compiled[-1]
+
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(re, "_compile", record)
+        call()
+    assert compiled
+    return compiled
+
+
+BUILT_AT_RUNTIME = {
+    "tocsin.domain.formats": lambda: capture(lambda: formats._has_placeholder("", "since")),
+    "tocsin.domain.schedule.dialects": lambda: [
+        re.compile(layout.mark) for layout in dialects._BARE
+    ],
+    "tocsin.domain.secrets.value_masking": lambda: capture(lambda: Mask(["a %25"])("a %25")),
+    "tocsin.domain.search.terms": "it has no repetition",
+    "tocsin.delivery.auth.aws": "its one repetition ends at the character that must follow",
+    "tocsin.cli.imports.import_command": "it matches options whole, against classes in sequence",
+    "tocsin.store.sqlite.checks": "it reads /proc/locks",
+}
+"""Examples of the expressions that the source does not show, or why none is needed."""
+
+
+def find_fault(expression):
+    run = getattr(expression.pattern, expression.method)
+    is_binary = isinstance(expression.pattern.pattern, bytes)
+    read = (lambda text: run(text.encode("latin-1"))) if is_binary else run
+    for text in derive_texts(expression.pattern, mixed=scale.exhaustive):
+        if growth := find_growth(read, text, LENGTH, floor=FLOOR):
+            return f"{expression.place} {expression.pattern.pattern!r}: {text}: {growth}"
+    return None
+
+
+def test_every_regular_expression_takes_linear_time():
+    inventory = find_expressions()
+    assert inventory.built_at_runtime == BUILT_AT_RUNTIME.keys()
+    assert len(inventory.expressions) > 400
+    examples = [
+        Expression(module, pattern, "findall")
+        for module, build in BUILT_AT_RUNTIME.items()
+        if callable(build)
+        for pattern in build()
+    ]
+
+    faults = list(filter(None, map(find_fault, [*inventory.expressions, *examples])))
+
+    assert not faults, "\n".join(faults)
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    ("pattern", "method"),
+    [
+        (r"\{\{\s*([^{}]*?)\s*\}\}", "findall"),
+        (r"(a+)+b", "fullmatch"),
+        (r"^ +| +$", "search"),
+        (r"@.+\.", "findall"),
+        (r"(?m)^\s*url", "search"),
+    ],
+)
+def test_an_expression_that_backtracks_is_found(pattern, method):
+    assert find_fault(Expression("example", re.compile(pattern), method))

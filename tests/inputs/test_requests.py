@@ -1,0 +1,122 @@
+"""Ten times as much in any string, list or nesting of a request is about ten times the work.
+
+The requests come from the OpenAPI document. `make test` grows each field of each component in a few
+ways, and `make test-all` in every way, and in every operation.
+"""
+
+import json
+from dataclasses import replace
+from urllib.parse import quote
+
+from tests.inputs.growth import find_growth_up_to
+from tests.inputs.places import ANY_TEXT, Place, list_places, list_shapes, list_text_shapes, put
+from tests.support import scale
+
+FLOOR = 0.02
+"""A request is compared with a smaller one if it takes longer than this."""
+
+MAX_HEAD = 20_000
+"""The longest parameter, of which the escaped form fits into the head of a request."""
+
+
+def list_requests(server):
+    for method, path in server.list_operations():
+        if schema := server.body_schema(method, path):
+            yield schema, server.prepare(method, path)
+    for request in server.prepare_undocumented():
+        yield {}, [request]
+
+
+def choose_places(server, schema, requests):
+    """Return each place once, in the first request that has a value there."""
+    chosen = {}
+    for request in requests:
+        for place in list_places(server.document, schema, request.body, request.path):
+            known = chosen.get(place.name)
+            if known is None or (known[1].value is None and place.value is not None):
+                chosen[place.name] = request, place
+    return chosen.values()
+
+
+def choose_shapes(place, *, is_new):
+    shapes = list_shapes(place)
+    if scale.exhaustive:
+        return shapes if is_new else shapes[:3]
+    is_short = place.schema.get("maxLength", 1_000) <= 100
+    return shapes[: 1 if is_short and place.value is None else 4] if is_new else []
+
+
+def find_fault(server, request, place, shape):
+    def send(text):
+        content = (
+            json.loads(text)
+            if isinstance(request.body, str)
+            else put(request.body, place.path, text)
+        )
+        server.send(request, content.encode())
+
+    try:
+        fault = find_growth_up_to(send, shape.make, shape.limit, floor=FLOOR)
+    except Exception as error:
+        fault = repr(error)[:200]
+    return fault and f"{request.method} {request.path} {place.path}: {shape.label}: {fault}"
+
+
+def test_the_work_on_a_body_grows_with_its_size(server):
+    faults, seen = [], set()
+    for schema, requests in list_requests(server):
+        for request in requests:
+            response = server.send(request)
+            if not response.is_success:
+                faults.append(f"{request.path}: the sample is refused: {response.text}")
+        for request, place in choose_places(server, schema, requests):
+            key = (place.name, place.value is None)
+            shapes = choose_shapes(place, is_new=key not in seen)
+            seen |= {key, (place.name, True)}
+            found = (find_fault(server, request, place, shape) for shape in shapes)
+            faults += filter(None, [next(filter(None, found), None)])
+
+    assert not faults, "\n".join(faults)
+    assert {("TargetIn.body_text string", False), ("BatchIn.jobs array", False)} <= seen
+
+
+def with_parameter(request, parameter, value):
+    name = parameter["name"]
+    if parameter["in"] == "query":
+        return replace(request, query=request.query | {name: value})
+    if parameter["in"] == "header":
+        return replace(request, headers={name: quote(value, safe=' {}",.:/*[')})
+    before, _, after = request.path.partition(f"{{{name}}}")
+    return replace(request, url=f"{before}{quote(value, safe='')}{after}")
+
+
+def test_the_work_on_a_parameter_grows_with_its_size(server):
+    faults, seen = [], set()
+    for method, path in server.list_operations():
+        request = None
+        for parameter in server.document["paths"][path][method].get("parameters", ()):
+            key = (parameter["in"], parameter["name"], path if scale.exhaustive else "")
+            if key in seen:
+                continue
+            seen.add(key)
+            request = request or server.prepare(method, path)[-1]
+            schema = parameter["schema"]
+            texts = (
+                list_text_shapes(Place("", (), schema, None)) if scale.exhaustive else ANY_TEXT[2:5]
+            )
+            makers = [(text, min(schema.get("maxLength", MAX_HEAD), MAX_HEAD)) for text in texts]
+            if "array" in json.dumps(schema):
+                makers.append((lambda count: [f"a{number}" for number in range(count)], 500))
+
+            def send(value, request=request, parameter=parameter):
+                server.send(with_parameter(request, parameter, value))
+
+            for make, limit in makers:
+                try:
+                    fault = find_growth_up_to(send, make, limit, floor=FLOOR)
+                except Exception as error:
+                    fault = repr(error)[:200]
+                if fault:
+                    faults.append(f"{method} {path} {parameter['name']}: {make}: {fault}")
+
+    assert not faults, "\n".join(faults)
