@@ -107,8 +107,7 @@ def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> Monit
 def _record_run_start(
     monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
 ) -> MonitorUpdate:
-    due_at = _advance_due_time(state, due_after_report(monitor.spec, at))
-    after = replace(after, due_at=due_at, began_at=max(state.began_at or 0, at))
+    after = _record_run(after, at, due_after_report(monitor.spec, at))
     return _mark_alive(monitor, state, after, at)
 
 
@@ -140,12 +139,11 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
         began = at - (duration or 0) if run is None else run.last_start
         if previous := state.ends.get(report.run):  # A retry with the same id.
             began = max(began, min(previous.at, at))
-        after = replace(
-            _record_last_seen(after, received),
-            began_at=max(state.began_at or 0, began),
-            duration=state.duration if duration is None else duration,
-            due_at=_advance_due_time(state, due_after_run(spec, began, at)),
+        after = _record_run(
+            _record_last_seen(after, received), began, due_after_run(spec, began, at)
         )
+        if duration is not None:
+            after = replace(after, duration=duration)
         if report.status is ReportStatus.FAILED:
             update = _apply_failure(monitor, state, after, report)
         else:
@@ -189,9 +187,13 @@ def _apply_failure(
     return mark_down(monitor, state, after, Trouble.FAILED, at=at, since=since, detail=error)
 
 
-def _advance_due_time(state: MonitorState, due: Millis | None) -> Millis | None:
-    """Return the later of the current and the new due time; ``None`` if either is missing."""
-    return None if due is None or state.due_at is None else max(due, state.due_at)
+def _record_run(state: MonitorState, began: Millis, due: Millis | None) -> MonitorState:
+    """Record a run, after which the next is ``due``. An older run moves no due time back."""
+    due = None if due is None or state.due_at is None else max(due, state.due_at)
+    overdue = state.overdue
+    if overdue is not None and (began >= overdue.since or due != state.due_at):
+        overdue = None
+    return replace(state, began_at=max(state.began_at or 0, began), due_at=due, overdue=overdue)
 
 
 def _mark_alive(

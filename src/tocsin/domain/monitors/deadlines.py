@@ -11,6 +11,8 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.due_times import (
     count_due_times,
     earliest_report_time,
+    expect_from,
+    find_overdue,
     first_due_not_yet_missed,
     next_due_time,
     report_deadline,
@@ -78,7 +80,7 @@ def _record_miss(
     spec = monitor.spec
     deadline, following = report_deadline(spec, due), next_due_time(spec, due)
     if _is_running(state):
-        return update_state_only(monitor, state, replace(state, due_at=following))
+        return update_state_only(monitor, state, replace(state, due_at=following, overdue=None))
     if outage := _find_outage(outages, earliest_report_time(spec, due), deadline):
         return _mark_unknown(monitor, state, outage, now)
     if state.health is Health.NEW:
@@ -87,7 +89,7 @@ def _record_miss(
         return update_state_only(
             monitor, state, after, build_signal(monitor, SignalKind.DOWN, deadline, never)
         )
-    after = replace(state, misses=state.misses + 1)
+    after = replace(state, misses=state.misses + 1, overdue=find_overdue(spec, state, now))
     if after.misses < spec.misses and following is not None:
         return update_state_only(monitor, state, replace(after, due_at=following))
     after, detail = replace(after, missed_at=due), "no report arrived within the grace period"
@@ -164,7 +166,7 @@ def _mark_unknown(
 ) -> MonitorUpdate:
     """Allow more time for a report that may have been lost in an outage."""
     spec, due = monitor.spec, state.due_at
-    after = replace(state, due_at=next_due_time(spec, max(now, outage.end)))
+    after = expect_from(spec, state, max(now, outage.end))
     wait = _wait_after_outage(spec, due)
     # A second outage does not extend the wait.
     after = replace(after, wait_until=state.wait_until or max(now, outage.end + wait))

@@ -1,5 +1,7 @@
 """Due times and deadlines of monitors."""
 
+from msgspec.structs import replace
+
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.monitors.model import (
     LONGEST_RUN,
@@ -8,7 +10,7 @@ from tocsin.domain.monitors.model import (
     STALE_AFTER,
     MonitorSpec,
 )
-from tocsin.domain.monitors.state import MonitorState, Run
+from tocsin.domain.monitors.state import MonitorState, Overdue, Run
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import zone_offsets
 
@@ -43,6 +45,31 @@ def due_after_report(spec: MonitorSpec, reported_at: Millis) -> Millis | None:
     if spec.early is None and reported_at < due - MAX_EARLY:
         return due  # Too early for any interval, which need not be computed then.
     return schedule.next_after(due) if reported_at >= earliest_report_time(spec, due) else due
+
+
+def expect_from(spec: MonitorSpec, state: MonitorState, since: Millis) -> MonitorState:
+    """Return a state that expects no run up to ``since``, and counts an interval from there."""
+    return replace(state, due_at=next_due_time(spec, since), counted_from=since, overdue=None)
+
+
+def find_overdue(spec: MonitorSpec, state: MonitorState, now: Millis) -> Overdue | None:
+    """Return the first due time that has passed since the last run, if any."""
+    due = state.due_at
+    if state.overdue is not None or due is None or due > now:
+        return state.overdue
+    counted = 0
+    if spec.schedule is not None and state.missed_at is not None and state.missed_at >= due:
+        counted = count_due_times(spec.schedule, due, state.missed_at)[0]
+    return Overdue(since=due, earlier_misses=max(0, state.misses - counted))
+
+
+def due_not_before(spec: MonitorSpec, due: Millis | None, earliest: Millis) -> Millis | None:
+    """Move a due time to the first one from ``earliest`` on. An elapsed interval is due then."""
+    if due is None or spec.schedule is None or due >= earliest:
+        return due
+    if spec.schedule.interval:
+        return _none_if_past_end(spec.schedule, earliest)
+    return spec.schedule.next_after(earliest - 1)
 
 
 def first_due_not_yet_missed(spec: MonitorSpec, state: MonitorState) -> Millis | None:

@@ -5,7 +5,15 @@ from dataclasses import replace
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.due_times import next_due_time, report_deadline
+from tocsin.domain.monitors.due_times import (
+    count_due_times,
+    due_after_run,
+    due_not_before,
+    expect_from,
+    find_overdue,
+    next_due_time,
+    report_deadline,
+)
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
 from tocsin.domain.monitors.start_end_pairing import record_run_ends
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, RunEnd, Transition
@@ -40,9 +48,8 @@ def pause(
 def resume(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate:
     """Resume a monitor. Its health is unknown until the next report or deadline."""
     after = replace(
-        state,
+        expect_from(monitor.spec, state, now),
         wait_until=None,
-        due_at=next_due_time(monitor.spec, now),
         failures=0,
         misses=0,
         failed_at=None,
@@ -62,10 +69,8 @@ def cancel_runs(
         return None
     due = state.due_at
     if due is not None and due <= now and not all(run.expired for run in cancelled):
-        due = next_due_time(monitor.spec, now)  # A fire time that the run outlasted is forgiven.
-    after = replace(
-        state, due_at=due, runs=tuple(run for run in state.runs if run not in cancelled)
-    )
+        state = expect_from(monitor.spec, state, now)  # The run outlasted that due time.
+    after = replace(state, runs=tuple(run for run in state.runs if run not in cancelled))
     after = record_run_ends(
         after, {run.id: RunEnd(status=None, at=now) for run in cancelled if run.id}
     )
@@ -75,7 +80,7 @@ def cancel_runs(
 def apply_edit(
     monitor: Monitor, before: MonitorSpec, state: MonitorState, now: Millis
 ) -> MonitorUpdate:
-    """Update a monitor's state after an edit. A changed schedule resets the missed-run count."""
+    """Update a monitor's state after an edit of its definition."""
     update = _apply_schedule(monitor, before, state, now)
     spec, state = monitor.spec, update.state
     if state.alerting or state.health is Health.PAUSED:
@@ -99,13 +104,58 @@ def _apply_schedule(
     if spec.schedule == before.schedule or state.health is Health.PAUSED:
         same = replace(state, check_at=next_check(spec, state))
         return MonitorUpdate(state=same)
-    after = replace(state, due_at=next_due_time(spec, now), misses=0, offsets=())
-    if state.alerting and state.health is Health.NEW:
-        return _dismiss_alert(monitor, state, after, now, Health.NEW)
-    if state.health is Health.DOWN and state.trouble is Trouble.MISSED:
-        detail = "its schedule was changed"
-        return _dismiss_alert(monitor, state, after, now, Health.UNKNOWN, detail=detail)
-    return update_state_only(monitor, state, after)
+    # The new schedule applies from now on, or from when a run became overdue.
+    overdue = find_overdue(before, state, now)
+    if before.schedule is None and state.began_at is None:
+        state = replace(state, counted_from=now)
+    earliest = now if overdue is None else overdue.since
+    due = due_not_before(spec, _due_after_last_run(monitor, state), earliest)
+    after = replace(state, due_at=due, overdue=overdue, offsets=())
+    if overdue is None:
+        return update_state_only(monitor, state, after)
+    # The next check of the deadlines counts the misses again.
+    after = replace(after, misses=overdue.earlier_misses, missed_at=None)
+    counted = _recount_misses(spec, after, now)
+    if _alerts_for_miss(state) and not _has_missed_enough(spec, counted):
+        return _dismiss_alert(monitor, state, after, now, "its schedule was changed")
+    # An open alert must not announce them again.
+    announced = state.health is Health.DOWN and state.misses > overdue.earlier_misses
+    return update_state_only(monitor, state, counted if announced else after)
+
+
+def _due_after_last_run(monitor: Monitor, state: MonitorState) -> Millis | None:
+    """Return the first due time after the last run, or after the wait for a run began."""
+    spec, since = monitor.spec, state.counted_from
+    if since is None:  # Versions before 0.4 did not store it.
+        is_waiting = state.health is Health.UNKNOWN and state.overdue is None
+        since = state.since if is_waiting else monitor.created_at
+    ended = max(state.began_at or 0, state.succeeded_at or 0, state.failed_at or 0)
+    if not ended or (ended < since and since != monitor.created_at):
+        return next_due_time(spec, since)
+    return due_after_run(spec, state.began_at or ended, ended)
+
+
+def _recount_misses(spec: MonitorSpec, state: MonitorState, now: Millis) -> MonitorState:
+    """Add the due times from ``due_at`` on whose deadlines have passed."""
+    due = state.due_at
+    if spec.schedule is None or due is None or (deadline := report_deadline(spec, due)) > now:
+        return state
+    count, until = count_due_times(spec.schedule, due, now - (deadline - due))
+    return replace(state, misses=state.misses + count, missed_at=until)
+
+
+def _has_missed_enough(spec: MonitorSpec, state: MonitorState) -> bool:
+    """Whether the recounted misses justify an alert."""
+    if state.missed_at is None:
+        return False
+    is_last = next_due_time(spec, state.missed_at) is None
+    return state.misses >= spec.misses or state.health is Health.NEW or is_last
+
+
+def _alerts_for_miss(state: MonitorState) -> bool:
+    if state.health is Health.NEW:
+        return state.alerting
+    return state.health is Health.DOWN and state.trouble is Trouble.MISSED
 
 
 def apply_moved_due_time(
@@ -115,13 +165,10 @@ def apply_moved_due_time(
 
     An alert for missed runs ends only if none of them is still expected.
     """
-    after = replace(state, due_at=due)
-    if due != state.due_at and (due is None or due > now):
-        if state.alerting and state.health is Health.NEW:
-            return _dismiss_alert(monitor, state, after, now, Health.NEW)
-        if state.health is Health.DOWN and state.trouble is Trouble.MISSED:
-            detail = "its calendar was changed"
-            return _dismiss_alert(monitor, state, after, now, Health.UNKNOWN, detail=detail)
+    after = state if due == state.due_at else replace(state, due_at=due, overdue=None)
+    if due != state.due_at and (due is None or due > now) and _alerts_for_miss(state):
+        after = replace(after, misses=0)
+        return _dismiss_alert(monitor, state, after, now, "its calendar was changed")
     return MonitorUpdate(state=replace(after, check_at=next_check(monitor.spec, after)))
 
 
@@ -135,14 +182,13 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
     if not (ahead or too_soon or missed):
         return None
     after = replace(
-        state,
+        state if state.health is Health.PAUSED else expect_from(monitor.spec, state, now),
         since=min(state.since, now),
         seen_at=_clamp_to_now(state.seen_at, now),
         succeeded_at=_clamp_to_now(state.succeeded_at, now),
         failed_at=_clamp_to_now(state.failed_at, now),
         missed_at=None,
         began_at=_clamp_to_now(state.began_at, now),
-        due_at=None if state.health is Health.PAUSED else next_due_time(monitor.spec, now),
         runs=tuple(
             replace(
                 run,
@@ -158,8 +204,7 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
     detail = "the clock was set back"
     silent = state.trouble is not None and state.trouble is not Trouble.FAILED
     if too_soon or (silent and state.since > now):
-        health = Health.NEW if new else Health.UNKNOWN
-        return _dismiss_alert(monitor, after, after, now, health, detail=detail)
+        return _dismiss_alert(monitor, after, replace(after, misses=0), now, detail)
     update = update_state_only(monitor, after, after)
     if state.since <= now:
         return update
@@ -175,17 +220,12 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
 
 
 def _dismiss_alert(
-    monitor: Monitor,
-    before: MonitorState,
-    after: MonitorState,
-    now: Millis,
-    health: Health,
-    *,
-    detail: str | None = None,
+    monitor: Monitor, before: MonitorState, after: MonitorState, now: Millis, detail: str
 ) -> MonitorUpdate:
-    """Reset a monitor's missed-run count, and end its alert without reporting a recovery."""
+    """End a monitor's alert without reporting a recovery."""
     signals = (build_signal(monitor, SignalKind.SET_ASIDE, now),) if before.alerting else ()
-    after = replace(after, alerting=False, wait_until=None, misses=0)
+    health = Health.NEW if before.health is Health.NEW else Health.UNKNOWN
+    after = replace(after, alerting=False, wait_until=None)
     return set_health(monitor, before, after, health, now, detail=detail, signals=signals)
 
 

@@ -108,6 +108,14 @@ class RunEnd(Value, frozen=True, kw_only=True, omit_defaults=True):
     client_time: Millis | None = None
 
 
+class Overdue(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The first due time that passed without a run, under the schedule of that moment."""
+
+    since: Millis
+    earlier_misses: int = 0
+    """The monitor's count of missed runs before that time."""
+
+
 class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_KEYS):
     """The health of a monitor and its deadlines. Times are by the server's clock."""
 
@@ -167,6 +175,10 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """Whether the last result ended several runs, so that ``duration`` is unreliable."""
     excused_at: Millis = 0
     """The end of the first outage that excused a missing result. Ignored once a result arrives."""
+    overdue: Overdue | None = None
+    """Set when a miss or an edit moves ``due_at`` on from a time that passed without a run."""
+    counted_from: Millis | None = None
+    """When the wait for a run last began anew without one, as at the end of a pause."""
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""
