@@ -1,4 +1,5 @@
 import { useLayoutEffect, useRef, useState } from "react";
+import { flushSync } from "react-dom";
 
 /** The part of the visible width that one step scrolls. The rest is taken by the names. */
 const STEP = 0.6;
@@ -24,9 +25,10 @@ export function usePager() {
   });
   const scroll = (direction: number) =>
     box.current?.scrollBy({ left: direction * STEP * box.current.clientWidth });
-  const turn = (to: readonly string[], left: number) => {
-    setCursors(to);
-    box.current?.scrollTo({ left });
+  const turn = (to: readonly string[], edge: "newest" | "oldest") => {
+    // A newer page is cached, and may be wider than this one, so it is rendered first.
+    flushSync(() => setCursors(to));
+    box.current?.scrollTo({ left: edge === "newest" ? 0 : -box.current.scrollWidth });
   };
   return {
     box,
@@ -36,11 +38,11 @@ export function usePager() {
     hasNewer: hidesNewer || cursors.length > 0,
     older(next: string | null) {
       if (hidesOlder) scroll(-1);
-      else if (next && !cursors.includes(next)) turn([...cursors, next], 0);
+      else if (next && !cursors.includes(next)) turn([...cursors, next], "newest");
     },
     newer() {
       if (hidesNewer) scroll(1);
-      else turn(cursors.slice(0, -1), -(box.current?.scrollWidth ?? 0));
+      else turn(cursors.slice(0, -1), "oldest");
     },
   };
 }
