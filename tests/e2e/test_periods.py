@@ -122,7 +122,7 @@ def test_a_repair_lists_what_needs_a_decision_and_a_viewer_cannot_start_it(
     page.get_by_role("button", name="Repair extract").click()
     dialog = page.get_by_role("dialog")
     decision = dialog.get_by_role("list", name="Decisions").get_by_role("listitem")
-    expect(decision).to_contain_text(re.compile(f"report 2 periods{FIRST}.*Resume the job"))
+    expect(decision).to_contain_text(re.compile(f"report 2 periods, UTC{FIRST}.*Resume the job"))
     wait_for_transitions(page)
     assert look.violations() == []
     dialog.get_by_text("Only some days").click()

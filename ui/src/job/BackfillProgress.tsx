@@ -13,7 +13,7 @@ export function BackfillSummary({ progress }: { progress: Progress }) {
       <StateBadge state={state === "running" ? "claimed" : state} />
       <span>
         {total === 0
-          ? "Nothing to run"
+          ? "No extra run needed"
           : `${succeeded.toLocaleString("en")} of ${count(total, "period")} succeeded`}
         {failed > 0 && `, ${failed} failed`}
         {blocked > 0 && `, ${blocked} blocked by a parent`}

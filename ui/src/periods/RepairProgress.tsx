@@ -70,7 +70,7 @@ function Step({
           {backfill && <BackfillSummary progress={backfill} />}
         </div>
         {backfill && <BackfillBar parts={[backfill]} />}
-        {leftOut > 0 && <div className="dim">{count(leftOut, "period")} needed no new run.</div>}
+        {leftOut > 0 && <div className="dim">Other runs did {count(leftOut, "period")}.</div>}
         {backfill?.waiting_for && (
           <div className="dim wrap">Waiting for {backfill.waiting_for}</div>
         )}

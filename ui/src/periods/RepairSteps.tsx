@@ -33,7 +33,9 @@ export function RepairSteps({ repair: { total, steps, more } }: Pick<Props, "rep
               <div className="grow">
                 <div className="wrap">
                   <strong>{step.job_name}</strong>{" "}
-                  <span className="dim">{count(step.total, "period")}</span>
+                  <span className="dim">
+                    {count(step.total, "period")}, {step.timezone}
+                  </span>
                 </div>
                 <PeriodList periods={step.periods} total={step.total} zone={step.timezone} />
               </div>
@@ -109,7 +111,9 @@ export function Decisions({ repair: { remaining, remaining_total: total }, onLea
             <div className="grow">
               <div className="wrap">
                 <JobLink name={first.job_name} onClick={onLeave} />{" "}
-                <span className="dim">{count(periods.length, "period")}</span>
+                <span className="dim">
+                  {count(periods.length, "period")}, {first.timezone}
+                </span>
               </div>
               <PeriodList periods={periods} zone={first.timezone} onLeave={onLeave} />
               <div className="wrap">{first.period.description}</div>
