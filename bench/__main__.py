@@ -18,6 +18,7 @@ from bench import (
     dependencies,
     fairness,
     growth,
+    heavy,
     history,
     https,
     idle,
@@ -69,6 +70,8 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-dependencies": (partial(dependencies.run, postgres=True), "the same on PostgreSQL"),
     "fairness": (fairness.run, "lone jobs beside a burst of 100,000 to 200 hosts"),
     "pg-fairness": (fairness.on_postgres, "the same on PostgreSQL"),
+    "heavy": (heavy.run, "a quiet namespace beside another's most expensive requests, in 1 GiB"),
+    "pg-heavy": (partial(heavy.run, postgres=True), "the same on PostgreSQL"),
     **{
         name: (partial(https.run, name=name), f"over HTTPS: {one.title}")
         for name, one in https.WORKLOADS.items()

@@ -1,0 +1,198 @@
+"""What one namespace's most expensive requests do to another, on a node of 1 GiB.
+
+The node is told its limit, and is killed if it exceeds it together with its children, as in a
+container. *Held* is the CPU time that the node uses while a request waits that needs no database.
+Unlike the latencies, it hardly depends on what else the machine is doing.
+"""
+
+import contextlib
+import http.client
+import os
+import threading
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterator, Sequence
+from functools import partial
+from pathlib import Path
+
+from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339
+from tests.support.stalls import PROBE_PATH
+
+from bench.context import Bench
+from bench.heavy_requests import MIB, Request, phases
+from bench.jobs import target
+from bench.nodes import sleep_until
+from bench.report import Figure, Figures, percentile
+
+LIMIT = 1_024 * MIB
+JOBS = 20
+"""The quiet namespace's jobs. Each fires every second."""
+
+PHASE_SECONDS = 3
+"""The requests of a phase are repeated for at least this long."""
+
+
+def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
+    """Measure a quiet namespace beside a loud one."""
+    figures = Figures("heavy requests" + (", PostgreSQL" if postgres else ""))
+    env = {"TOCSIN_MEMORY_LIMIT": str(LIMIT), "TOCSIN_RATE_LIMIT": "off"}
+    for _ in range(bench.runs):
+        with bench.slow_receiver() as receiver, bench.cluster(postgres=postgres, env=env) as nodes:
+            _one_run(bench, figures, nodes.first, receiver)
+    return figures.all()
+
+
+def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -> None:
+    offsets = {
+        job["id"]: number * 1_000 // JOBS
+        for number, job in enumerate(node.create([_job(receiver, at) for at in range(JOBS)]))
+    }
+    ping_id = node.post("/monitors", {"name": "quiet"})["ping_url"].rpartition("/")[2]
+    key = node.post("/keys", {"name": "loud", "role": "admin", "namespace": "loud"})["key"]
+    document = node.client.get("/api/openapi.json").json()
+    loud, observer, spans = _Client(node, key), _Observer(node, ping_id), {}
+    with observer.running():
+        for name, build in phases(document, receiver.url("/loud"), 0.1 if bench.quick else 1):
+            requests = build()
+            began = now_ms()
+            _send_phase(bench, loud, observer, requests)
+            spans[name] = range(began, now_ms())
+    sleep_until(now_ms() + 1_000)
+    arrived = {(call.job_id, call.fire_ms): call.at_ns / 1e6 for call in receiver.arrivals()}
+    lateness = {
+        name: [
+            arrived.get((job, fire), now_ms()) - fire
+            for job, offset in offsets.items()
+            for fire in range(span.start // 1_000 * 1_000 + offset, span.stop, 1_000)
+            if fire in span
+        ]
+        for name, span in spans.items()
+    }
+    every = [value for values in lateness.values() for value in values]
+    figures.add("lateness p99", "ms", percentile(every, 0.99))
+    for measure in ("ping", "list"):
+        values = [value for span in spans.values() for value in observer.during(measure, span)]
+        figures.add(f"{measure} p99", "ms", percentile(values, 0.99))
+        figures.add(f"{measure} max", "ms", max(values))
+    figures.add("peak memory, with children", "MiB", observer.peak / MIB)
+    for name, span in spans.items():
+        figures.add(f"{name}: lateness p99", "ms", percentile(lateness[name], 0.99))
+        for measure in ("ping", "held"):
+            figures.add(f"{name}: {measure} max", "ms", max(observer.during(measure, span)))
+
+
+def _send_phase(
+    bench: Bench, loud: "_Client", observer: "_Observer", requests: Sequence[Request]
+) -> None:
+    end, first = time.monotonic() + PHASE_SECONDS, True
+    while first or time.monotonic() < end:
+        for request in requests:
+            began = now_ms()
+            status = loud.send(request.method, request.path, request.body)
+            span = range(began, now_ms() + 1)
+            if status >= 500 and status != 507:
+                raise RuntimeError(f"{request.label} got {status}")
+            held, ping = (max(observer.during(name, span), default=0) for name in ("held", "ping"))
+            if first and (len(span) > 1_000 or held > 50):
+                bench.say(
+                    f"{request.label}: {status} in {len(span) / 1_000:.1f} s, held {held:.0f} ms, "
+                    f"ping {ping:.0f} ms, peak so far {observer.peak // MIB} MiB"
+                )
+        first = False
+
+
+def _job(receiver: Receiver, number: int) -> dict[str, object]:
+    anchor = rfc3339(1_767_225_600_000 + number * 1_000 // JOBS)
+    return {
+        "schedule": {"every": "1s", "anchor": anchor},
+        "target": target(receiver.url(""), number),
+    }
+
+
+class _Client:
+    """One connection. It parses no response, which would delay the measuring threads."""
+
+    def __init__(self, node: Tocsin, key: str) -> None:
+        self._connection = http.client.HTTPConnection(node.host, node.port, timeout=600)
+        self._headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
+
+    def send(self, method: str, path: str, body: bytes | None = None) -> int:
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # It was refused early.
+            self._connection.request(method, path, body, self._headers)
+        response = self._connection.getresponse()
+        while response.read(MIB):
+            pass
+        return response.status
+
+
+class _Observer:
+    """Sends the quiet namespace's requests, and enforces the memory limit."""
+
+    def __init__(self, node: Tocsin, ping_id: str) -> None:
+        self.peak = 0
+        self._node = node
+        self._ping_id = ping_id
+        self._samples: dict[str, list[tuple[int, float]]] = defaultdict(list)
+        self._failures: list[Exception] = []
+        self._stop = threading.Event()
+
+    def during(self, measure: str, span: range) -> list[float]:
+        """Return the milliseconds of the requests that began in a span."""
+        return [value for began, value in self._samples[measure] if began in span]
+
+    @contextlib.contextmanager
+    def running(self) -> Iterator[None]:
+        """Observe during a block; raises if a request has failed, or the node was killed."""
+        node_cpu = partial(time.clock_gettime, (~self._node.pid << 3) | 2)
+        steps = (
+            (self._sampler("ping", f"/ping/{self._ping_id}", time.monotonic, 200), 0.05),
+            (self._sampler("list", "/api/v1/jobs", time.monotonic, 200), 0.1),
+            (self._sampler("held", PROBE_PATH, node_cpu, 404), 0.01),
+            (self._check_memory, 0.01),
+        )
+        threads = [threading.Thread(target=self._repeat, args=step) for step in steps]
+        for thread in threads:
+            thread.start()
+        try:
+            yield
+        finally:
+            self._stop.set()
+            for thread in threads:
+                thread.join()
+            if self._failures:
+                raise self._failures[0]
+
+    def _repeat(self, step: Callable[[], None], pause: float) -> None:
+        try:
+            while not self._stop.wait(pause):
+                step()
+        except Exception as error:  # noqa: BLE001  # `running` raises it.
+            self._failures.append(error)
+
+    def _sampler(
+        self, measure: str, path: str, clock: Callable[[], float], expected: int
+    ) -> Callable[[], None]:
+        client = _Client(self._node, KEY)
+
+        def sample() -> None:
+            began, start = now_ms(), clock()
+            if (status := client.send("GET", path)) != expected:
+                raise RuntimeError(f"GET {path} got {status}")
+            self._samples[measure].append((began, (clock() - start) * 1_000))
+
+        return sample
+
+    def _check_memory(self) -> None:
+        self.peak = max(self.peak, _resident_with_children(self._node.pid))
+        if self.peak > LIMIT:
+            self._failures.append(RuntimeError(f"the node was killed at {self.peak // MIB} MiB"))
+            self._node.kill()
+
+
+def _resident_with_children(pid: int) -> int:
+    total = 0
+    with contextlib.suppress(OSError):
+        total = int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+        for children in Path(f"/proc/{pid}/task").glob("*/children"):
+            total += sum(map(_resident_with_children, map(int, children.read_text().split())))
+    return total

@@ -1,0 +1,151 @@
+"""The most expensive requests that are known for each route."""
+
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import orjson
+
+API = "/api/v1"
+MIB = 1_048_576
+YEARLY = {"cron": "0 0 1 1 *"}
+
+OLD_RULES = "".join(
+    f"BEGIN:VEVENT\nUID:{number}\nDTSTART;VALUE=DATE:00010101\n"
+    "RRULE:FREQ=DAILY;BYMONTH=12;BYMONTHDAY=24\nEND:VEVENT\n"
+    for number in range(5)
+)
+
+_NOT_PER_NAMESPACE = re.compile(r"/(events|doctor|session|cluster/members|limits)|/test$")
+"""Endless streams, routes for the whole installation, and those that call other servers."""
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """A request, and what it is reported as."""
+
+    label: str
+    method: str
+    path: str
+    body: bytes | None = None
+
+
+def _request(label: str, method: str, path: str, body: object = None) -> Request:
+    encoded = body if body is None or isinstance(body, bytes) else orjson.dumps(body)
+    return Request(f"{method} {path}: {label}", method, API + path, encoded)
+
+
+def phases(
+    document: Mapping[str, Any], url: str, scale: float
+) -> Iterator[tuple[str, Callable[[], Sequence[Request]]]]:
+    """Yield each phase's name, and the function that builds its requests. Jobs call ``url``."""
+
+    def jobs(count: int, prefix: str = "job", **fields: object) -> list[dict[str, Any]]:
+        job = {"schedule": YEARLY, "target": {"url": url}, **fields}
+        return [{"name": f"{prefix}-{number}", **job} for number in range(int(count * scale))]
+
+    def file(label: str, route: str, owner: str | None = None, **resources: object) -> Request:
+        return _request(label, "POST", route, {"owner": owner, "resources": resources})
+
+    def linked(count: int, prefix: str, parents: Callable[[int], Sequence[int]]) -> list[Any]:
+        listed = jobs(count, prefix)
+        for number, job in enumerate(listed):
+            job["after"] = [f"{prefix}-{parent % len(listed)}" for parent in parents(number)]
+        return listed
+
+    def applies() -> Sequence[Request]:
+        monitors = [{"name": f"monitor-{number}"} for number in range(int(2_000 * scale))]
+        return [file("50,000 jobs", "/apply", "set", jobs=jobs(50_000), monitors=monitors)]
+
+    def plans() -> Sequence[Request]:
+        empty = b"{}," * int(10 * MIB * scale) + b"{}"
+        target = {"url": url, "body": "{{" + " " * 2_000 + "x"}
+        return [
+            file("500,000 jobs", "/plan", jobs=jobs(500_000, "new")),
+            file("200,000 invalid jobs", "/plan", jobs=jobs(200_000, "new", schedule=1)),
+            _request(
+                "30 MB of empty entries", "POST", "/plan", b'{"resources":{"jobs":[%b]}}' % empty
+            ),
+            file("a cycle of 20,000", "/plan", jobs=linked(20_000, "new", lambda at: [at + 1])),
+            file("an open placeholder", "/plan", jobs=jobs(10, "new", target=target)),
+        ]
+
+    def rehearsals() -> Sequence[Request]:
+        often = {"cron": "*/7 * * * *", "timezone": "Australia/Lord_Howe"}
+        imported = {"import_text": f"BEGIN:VCALENDAR\n{OLD_RULES}END:VCALENDAR\n"}
+        return [
+            _request("1,000 jobs", "POST", "/jobs:rehearse", {"jobs": jobs(1_000, schedule=often)}),
+            _request("10,000 jobs", "POST", "/jobs:compare", {"jobs": jobs(10_000)}),
+            _request("old daily rules", "POST", "/calendars/a/rehearse", imported),
+            _request("old daily rules", "PUT", "/calendars/b", imported),
+            _request("a country", "PUT", "/calendars/a", {"country": "US"}),
+            _request("a country", "POST", "/calendars/a/refresh"),
+        ]
+
+    def batches() -> Sequence[Request]:
+        empty = b'{"jobs":[%b]}' % (b"{}," * int(20 * MIB * scale) + b"{}")
+        unknown = {f"field{number}": 0 for number in range(100)}
+        cycles = linked(10_000, "cycle", lambda at: range(at + 1, at + 21))
+        chains = linked(1_000, "chain", lambda at: [at - 1] if at % 100 else [])
+        return [
+            _request("10,000 jobs", "POST", "/jobs:batch", {"jobs": jobs(10_000, "posted")}),
+            _request("10,000 jobs", "PUT", "/jobs:batch", {"jobs": jobs(10_000, "put")}),
+            _request("60 MB of empty entries", "POST", "/jobs:batch", empty),
+            _request("invalid jobs", "PUT", "/jobs:batch", {"jobs": jobs(2_000, **unknown)}),
+            _request("cycles", "POST", "/jobs:batch", {"jobs": cycles}),
+            _request("chains of 100", "PUT", "/jobs:batch", {"jobs": chains}),
+        ]
+
+    def large_definitions() -> Sequence[Request]:
+        params = {
+            f"p{number}": {"pattern": rf"\p{{L}}{{{number + 25}}}|", "default": ""}
+            for number in range(20)
+        }
+        job = {"schedule": YEARLY, "target": {"url": url, "body": [[]] * 85_000}, "params": params}
+        text = {"url": url, "body": "x" * 260_000}
+        owns = {"jobs": {f"job-{number}": "0" * 36 for number in range(int(500_000 * scale))}}
+        return [
+            _request("the largest job", "PUT", "/jobs/a", job),
+            _request("the largest job", "PATCH", "/jobs/a", {"description": "changed"}),
+            _request("a monitor", "PUT", "/monitors/a", {}),
+            _request("64 MB", "PUT", "/jobs:batch", {"jobs": jobs(250, "big", target=text)}),
+            _request("500,000 names", "PUT", "/owners/a", {"owns": owns}),
+        ]
+
+    yield "applies", applies
+    yield "plans", plans
+    yield "rehearsals and imports", rehearsals
+    yield "batches", batches
+    yield "large definitions", large_definitions
+    yield "every read", lambda: list(_reads(document))
+    yield "every body", lambda: list(_full_bodies(document))
+
+
+def _operations(document: Mapping[str, Any]) -> Iterator[tuple[str, str, Mapping[str, Any]]]:
+    for path, methods in document["paths"].items():
+        if path.startswith(API) and not _NOT_PER_NAMESPACE.search(path):
+            for method, operation in methods.items():
+                yield method.upper(), re.sub(r"\{\w+\}", "a", path.removeprefix(API)), operation
+
+
+def _reads(document: Mapping[str, Any]) -> Iterator[Request]:
+    """Each `GET`, with every size and count at its maximum."""
+    for method, path, operation in _operations(document):
+        if method == "GET":
+            query = "&".join(
+                f"{parameter['name']}={parameter['schema']['maximum']:.0f}"
+                for parameter in operation.get("parameters", ())
+                if parameter["name"] in {"limit", "count", "days"}
+                and "maximum" in parameter["schema"]
+            )
+            query = "q=job" if path == "/search" else query
+            yield _request("at most", method, f"{path}?{query}".rstrip("?"))
+
+
+def _full_bodies(document: Mapping[str, Any]) -> Iterator[Request]:
+    """Each route that takes a body, with as many fields as fit into the general limit."""
+    body = orjson.dumps({f"f{number:x}": 0 for number in range(MIB // 11)})
+    for method, path, operation in _operations(document):
+        if "requestBody" in operation:
+            yield _request("95,000 unknown fields", method, path, body)
