@@ -13,7 +13,9 @@ import time
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import cycle
 from pathlib import Path
+from urllib.parse import urlsplit
 
 from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339
 from tests.support.stalls import PROBE_PATH
@@ -26,7 +28,7 @@ from bench.report import Figure, Figures, percentile
 
 LIMIT = 1_024 * MIB
 JOBS = 20
-"""The quiet namespace's jobs. Each fires every second."""
+"""The quiet namespace's jobs, which fire every second, and its monitors."""
 
 PHASE_SECONDS = 3
 """The requests of a phase are repeated for at least this long."""
@@ -47,10 +49,11 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
         job["id"]: number * 1_000 // JOBS
         for number, job in enumerate(node.create([_job(receiver, at) for at in range(JOBS)]))
     }
-    ping_id = node.post("/monitors", {"name": "quiet"})["ping_url"].rpartition("/")[2]
+    monitors = [node.post("/monitors", {"name": f"quiet-{number}"}) for number in range(JOBS)]
+    pings = [urlsplit(monitor["ping_url"]).path for monitor in monitors]
     key = node.post("/keys", {"name": "loud", "role": "admin", "namespace": "loud"})["key"]
     document = node.client.get("/api/openapi.json").json()
-    loud, observer, spans = _Client(node, key), _Observer(node, ping_id), {}
+    loud, observer, spans = _Client(node, key), _Observer(node, pings), {}
     with observer.running():
         for name, build in phases(document, receiver.url("/loud"), 0.1 if bench.quick else 1):
             requests = build()
@@ -96,7 +99,8 @@ def _send_phase(
             if first and (len(span) > 1_000 or held > 50):
                 bench.say(
                     f"{request.label}: {status} in {len(span) / 1_000:.1f} s, held {held:.0f} ms, "
-                    f"ping {ping:.0f} ms, peak so far {observer.peak // MIB} MiB"
+                    f"ping {ping:.0f} ms, "
+                    f"then {observer.memory // MIB} MiB, peak {observer.peak // MIB} MiB"
                 )
         first = False
 
@@ -128,10 +132,10 @@ class _Client:
 class _Observer:
     """Sends the quiet namespace's requests, and enforces the memory limit."""
 
-    def __init__(self, node: Tocsin, ping_id: str) -> None:
-        self.peak = 0
+    def __init__(self, node: Tocsin, pings: Sequence[str]) -> None:
+        self.memory = self.peak = 0
         self._node = node
-        self._ping_id = ping_id
+        self._pings = pings
         self._samples: dict[str, list[tuple[int, float]]] = defaultdict(list)
         self._failures: list[Exception] = []
         self._stop = threading.Event()
@@ -145,9 +149,9 @@ class _Observer:
         """Observe during a block; raises if a request has failed, or the node was killed."""
         node_cpu = partial(time.clock_gettime, (~self._node.pid << 3) | 2)
         steps = (
-            (self._sampler("ping", f"/ping/{self._ping_id}", time.monotonic, 200), 0.05),
-            (self._sampler("list", "/api/v1/jobs", time.monotonic, 200), 0.1),
-            (self._sampler("held", PROBE_PATH, node_cpu, 404), 0.01),
+            (self._sampler("ping", self._pings, time.monotonic, 200), 0.05),
+            (self._sampler("list", ["/api/v1/jobs"], time.monotonic, 200), 0.1),
+            (self._sampler("held", [PROBE_PATH], node_cpu, 404), 0.01),
             (self._check_memory, 0.01),
         )
         threads = [threading.Thread(target=self._repeat, args=step) for step in steps]
@@ -170,12 +174,12 @@ class _Observer:
             self._failures.append(error)
 
     def _sampler(
-        self, measure: str, path: str, clock: Callable[[], float], expected: int
+        self, measure: str, paths: Sequence[str], clock: Callable[[], float], expected: int
     ) -> Callable[[], None]:
-        client = _Client(self._node, KEY)
+        client, in_turn = _Client(self._node, KEY), cycle(paths)
 
         def sample() -> None:
-            began, start = now_ms(), clock()
+            path, began, start = next(in_turn), now_ms(), clock()
             if (status := client.send("GET", path)) != expected:
                 raise RuntimeError(f"GET {path} got {status}")
             self._samples[measure].append((began, (clock() - start) * 1_000))
@@ -183,7 +187,8 @@ class _Observer:
         return sample
 
     def _check_memory(self) -> None:
-        self.peak = max(self.peak, _resident_with_children(self._node.pid))
+        self.memory = _resident_with_children(self._node.pid)
+        self.peak = max(self.peak, self.memory)
         if self.peak > LIMIT:
             self._failures.append(RuntimeError(f"the node was killed at {self.peak // MIB} MiB"))
             self._node.kill()

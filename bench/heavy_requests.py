@@ -55,15 +55,15 @@ def phases(
         return listed
 
     def applies() -> Sequence[Request]:
-        monitors = [{"name": f"monitor-{number}"} for number in range(int(2_000 * scale))]
-        return [file("50,000 jobs", "/apply", "set", jobs=jobs(50_000), monitors=monitors)]
+        monitors = [{"name": f"monitor-{number}"} for number in range(int(500 * scale))]
+        return [file("30,000 jobs", "/apply", "set", jobs=jobs(30_000), monitors=monitors)]
 
     def plans() -> Sequence[Request]:
         empty = b"{}," * int(10 * MIB * scale) + b"{}"
         target = {"url": url, "body": "{{" + " " * 2_000 + "x"}
         return [
             file("500,000 jobs", "/plan", jobs=jobs(500_000, "new")),
-            file("200,000 invalid jobs", "/plan", jobs=jobs(200_000, "new", schedule=1)),
+            file("30,000 invalid jobs", "/plan", jobs=jobs(30_000, "new", schedule=1)),
             _request(
                 "30 MB of empty entries", "POST", "/plan", b'{"resources":{"jobs":[%b]}}' % empty
             ),
@@ -87,12 +87,12 @@ def phases(
         empty = b'{"jobs":[%b]}' % (b"{}," * int(20 * MIB * scale) + b"{}")
         unknown = {f"field{number}": 0 for number in range(100)}
         cycles = linked(10_000, "cycle", lambda at: range(at + 1, at + 21))
-        chains = linked(1_000, "chain", lambda at: [at - 1] if at % 100 else [])
+        chains = linked(500, "chain", lambda at: [at - 1] if at % 100 else [])
         return [
             _request("10,000 jobs", "POST", "/jobs:batch", {"jobs": jobs(10_000, "posted")}),
             _request("10,000 jobs", "PUT", "/jobs:batch", {"jobs": jobs(10_000, "put")}),
             _request("60 MB of empty entries", "POST", "/jobs:batch", empty),
-            _request("invalid jobs", "PUT", "/jobs:batch", {"jobs": jobs(2_000, **unknown)}),
+            _request("invalid jobs", "PUT", "/jobs:batch", {"jobs": jobs(300, "new", **unknown)}),
             _request("cycles", "POST", "/jobs:batch", {"jobs": cycles}),
             _request("chains of 100", "PUT", "/jobs:batch", {"jobs": chains}),
         ]

@@ -84,6 +84,8 @@ def test_what_does_not_fit_is_refused_and_what_fits_is_applied(limited):
         assert "file sets" in detail
         assert "TOCSIN_MEMORY_LIMIT" in detail
         assert "nothing was changed" in detail
+    batch = empty_entries(60 * MIB if full else 10 * MIB, b'{"jobs":[%b]}')
+    assert server.client.post("/api/v1/jobs:batch", content=batch).status_code == 507
     assert server.get("/jobs")["items"] == []
     invalid = file_of(200_000 if full else 2_000, {})
     response = server.client.post("/api/v1/plan", content=invalid, timeout=600)

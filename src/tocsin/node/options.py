@@ -45,7 +45,7 @@ class _CachedHostCheck:
 def worker_limits(settings: Settings) -> WorkerLimits:
     """Build the budget of heavy work. The processes of a node share its memory equally."""
     memory = settings.memory_limit or memory_limit()
-    return WorkerLimits(memory=memory // settings.processes, timeout=settings.worker_timeout)
+    return WorkerLimits(memory=memory // settings.processes, timeout=settings.heavy_request_timeout)
 
 
 def job_defaults(settings: Settings, egress: EgressRules) -> JobDefaults:

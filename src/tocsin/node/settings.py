@@ -402,7 +402,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         "are refused if they would exceed it. By default the machine's, or the cgroup limit if "
         "that is lower.",
     )
-    worker_timeout: Duration = Field(
+    heavy_request_timeout: Duration = Field(
         300_000,
         ge=1_000,
         description="Time limit of a plan, rehearsal, calendar import or export.",

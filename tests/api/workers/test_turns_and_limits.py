@@ -91,7 +91,7 @@ async def test_namespaces_and_their_callers_take_turns(monkeypatch):
 
 async def test_endless_work_is_stopped_at_the_time_limit():
     workers = WorkerPool(WorkerLimits(memory=AMPLE.memory, timeout=50))
-    with pytest.raises(CapacityExceeded, match=r"longer than 50ms.*TOCSIN_WORKER_TIMEOUT"):
+    with pytest.raises(CapacityExceeded, match=r"longer than 50ms.*TOCSIN_HEAVY_REQUEST_TIMEOUT"):
         async with workers.turn(CallerScope()) as turn:
             await turn.call(sum, itertools.repeat(0))
     assert turn.process.has_ended

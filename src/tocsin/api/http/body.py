@@ -65,12 +65,6 @@ async def read_json(request: Request, limit: int, *, remedy: str = RAISE_LIMIT) 
     return parse_json(await read_bytes(request, limit, remedy=remedy))
 
 
-async def read_json_bytes(request: Request, limit: int) -> bytes:
-    """Check the media type and read the unparsed JSON body."""
-    _check_media_type(request)
-    return await read_bytes(request, limit)
-
-
 def stream_json(request: Request, limit: int, *, remedy: str = RAISE_LIMIT) -> AsyncIterator[bytes]:
     """Check the media type, and yield the unparsed JSON body in chunks."""
     _check_media_type(request)

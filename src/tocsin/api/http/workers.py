@@ -1,6 +1,7 @@
 """Responses that a worker process builds, from parsing the body to serializing the result."""
 
 from collections.abc import AsyncIterator, Callable, Coroutine
+from contextlib import asynccontextmanager
 from functools import partial
 from typing import Any, TypeAlias
 
@@ -10,12 +11,19 @@ from starlette.responses import Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import RAISE_LIMIT, stream_json
-from tocsin.api.http.responses import JSON
-from tocsin.services.workers.workspace import Workspace, run_in_worker
+from tocsin.api.http.body import RAISE_LIMIT, parse_json, stream_json
+from tocsin.api.http.responses import json_response
+from tocsin.domain.errors import InvalidInput
+from tocsin.services.workers.workspace import Workspace, run_in_turn, run_in_worker
+
+SMALL_BODY = 1_048_576
+"""The bytes of JSON that the node itself parses, in a few milliseconds."""
+
+MAX_BATCH_ITEM = 3 * 1_048_576
+"""Bounds the validation of one job. The limits of a valid job's fields add up to less."""
 
 Work: TypeAlias = Callable[[Workspace], Coroutine[Any, Any, object]]
-"""Returns a response body, or a value to serialize. It must be picklable."""
+"""Returns a response, or a value to serialize. It must be picklable."""
 
 
 async def respond_from_worker(
@@ -33,13 +41,47 @@ async def respond_from_worker(
         # Read ahead of the turn, so that a wrong type or length is rejected at once.
         body = _prepend([await anext(chunks, b"")], chunks)
     scope = get_caller_scope(request)
-    content = await run_in_worker(context.services, scope, partial(_serialize, work), body)
-    return Response(content, media_type=JSON)
+    return await run_in_worker(context.services, scope, partial(_respond, work), body)
 
 
-async def _serialize(work: Work, workspace: Workspace) -> bytes:
+@asynccontextmanager
+async def read_batch(context: ApiContext, request: Request) -> AsyncIterator[Any]:
+    """Parse the body of a batch of jobs, which the node then validates and saves.
+
+    A worker parses a large one, and the caller keeps the turn until the block ends.
+    """
+    chunks = stream_json(request, context.body_limits.batch)
+    first: list[bytes] = []
+    size = 0
+    while size <= SMALL_BODY:
+        if (chunk := await anext(chunks, None)) is None:
+            yield parse_json(b"".join(first))
+            return
+        first.append(chunk)
+        size += len(chunk)
+    services, scope = context.services, get_caller_scope(request)
+    async with services.workers.turn(scope) as turn:
+        data = await run_in_turn(turn, services, scope, _parse_batch, _prepend(first, chunks))
+        turn.hand_over()
+        yield data
+
+
+async def _parse_batch(workspace: Workspace) -> object:
+    data = parse_json(workspace.read_body())
+    for index, item in enumerate(workspace.services.jobs.read_batch_items(data)):
+        try:
+            size = len(orjson.dumps(item))
+        except orjson.JSONEncodeError:
+            raise InvalidInput.of(f"jobs.{index}", "is nested too deeply", "too_deep") from None
+        if size > MAX_BATCH_ITEM:
+            message = f"has {size:,} bytes as JSON; a job can have {MAX_BATCH_ITEM:,}"
+            raise InvalidInput.of(f"jobs.{index}", message, "too_long")
+    return data
+
+
+async def _respond(work: Work, workspace: Workspace) -> Response:
     result = await work(workspace)
-    return result if isinstance(result, bytes) else orjson.dumps(result)
+    return result if isinstance(result, Response) else json_response(result)
 
 
 async def _prepend(first: list[bytes], rest: AsyncIterator[bytes]) -> AsyncIterator[bytes]:

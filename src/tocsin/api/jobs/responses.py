@@ -1,6 +1,5 @@
 """HTTP responses for jobs."""
 
-import asyncio
 from collections.abc import Mapping
 
 import orjson
@@ -9,11 +8,12 @@ from starlette.responses import Response
 from tocsin.api.http.conditional_requests import etag
 from tocsin.api.http.responses import JSON, replay_headers
 from tocsin.api.jobs.render import job_json
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.store.port import JobView
 
-BATCH_SLICE = 50
-"""Jobs serialized at once, between turns of the event loop. So few stay in the CPU's cache."""
+BATCH_SLICE = 20
+"""Jobs serialized at once. So few stay in the CPU's cache."""
 
 
 def job_response(
@@ -33,7 +33,7 @@ async def batch_response(saved: SavedBatch, status: int) -> Response:
     again = saved.replayed
     count = len(saved.fresh) if again is None else len(again)
     parts: list[bytes] = [b'{"items":[']
-    for start in range(0, count, BATCH_SLICE):
+    async for start in cooperatively(range(0, count, BATCH_SLICE)):
         if again is None:
             jobs = [
                 job_json(new.view, new.encoded) for new in saved.fresh[start : start + BATCH_SLICE]
@@ -41,5 +41,4 @@ async def batch_response(saved: SavedBatch, status: int) -> Response:
         else:
             jobs = [job_json(view) for view in again[start : start + BATCH_SLICE]]
         parts += (b"," * (start > 0), orjson.dumps(jobs)[1:-1])
-        await asyncio.sleep(0)
     return Response(b"".join((*parts, b"]}")), status, replay_headers(again is not None), JSON)

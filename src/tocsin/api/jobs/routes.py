@@ -1,11 +1,13 @@
 """Routes under ``/api/v1/jobs`` that create, list, update, pause and delete jobs."""
 
+from typing import Any
+
 from fastapi import FastAPI, Request, Response
 
 from tocsin.api.auth.authenticator import get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import is_ndjson, mark_body_read, parse_json, read_json, read_json_bytes
+from tocsin.api.http.body import is_ndjson, mark_body_read, read_json
 from tocsin.api.http.conditional_requests import is_create_only, parse_if_match, prefers_minimal
 from tocsin.api.http.lenient_body import read_lenient
 from tocsin.api.http.notes import note_docs, read_note, select_note
@@ -25,6 +27,7 @@ from tocsin.api.http.paging import encode_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobFilterQuery, JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import ignore_fields, warn
+from tocsin.api.http.workers import read_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
 from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.render import job_json
@@ -110,10 +113,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def create_jobs(request: Request) -> Response:
         if is_ndjson(request):
             return stream_response(request)
-        raw = await read_json_bytes(request, limits.batch)
-        with tune_for_batch():
-            # A separate function, so its objects are freed before garbage collection resumes.
-            return await create_batch(request, raw)
+        async with read_batch(context, request) as data:
+            with tune_for_batch():
+                # A separate function, so its objects are freed before garbage collection resumes.
+                return await create_batch(request, data)
 
     def stream_response(request: Request) -> Response:
         mark_body_read(request)
@@ -126,11 +129,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             refused_only=prefers_minimal(request),
         )
 
-    async def create_batch(request: Request, raw: bytes) -> Response:
-        data, key = parse_json(raw), request.headers.get("idempotency-key")
+    async def create_batch(request: Request, data: Any) -> Response:
+        key = request.headers.get("idempotency-key")
         _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
         saved = await scoped(request).create_batch(data, key=key)
-        del data  # A large batch need not be in memory while its response is built.
+        data.clear()  # A large batch need not be in memory while its response is built.
         return await batch_response(saved, 201)
 
     @app.get(

@@ -1,20 +1,19 @@
 """Responses to bulk job upserts."""
 
-import asyncio
 from collections.abc import Sequence
 from typing import Annotated
 
 import orjson
 from pydantic import Field
+from starlette.responses import Response
 from typing_extensions import TypedDict
 
 from tocsin.api.http.error_responses import ErrorBudget, error_response
+from tocsin.api.http.responses import JSON
 from tocsin.api.http.schemas import Problem
 from tocsin.domain.errors import TocsinError
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs.upserts import Outcome, Result, UpsertedJob
-
-SLICE = 200
-"""Jobs serialized before yielding to the event loop."""
 
 
 class JobPutOut(TypedDict, total=False):
@@ -49,18 +48,16 @@ EXAMPLE = {
 }
 
 
-async def render_upserts(
+async def bulk_upsert_response(
     items: Sequence[object], outcomes: Sequence[Outcome], *, stored: bool
-) -> bytes:
+) -> Response:
     """Build the response to a bulk create-or-replace request, with a result for each job.
 
     In a dry run (``stored`` is false), new jobs have no id or version.
     """
     parts: list[bytes] = []
     budget = ErrorBudget()
-    for index, (item, outcome) in enumerate(zip(items, outcomes, strict=True)):
-        if index % SLICE == 0:
-            await asyncio.sleep(0)
+    async for item, outcome in cooperatively(zip(items, outcomes, strict=True)):
         if isinstance(outcome, UpsertedJob):
             parts.append(orjson.dumps(_render_upsert_result(outcome, stored=stored)))
             continue
@@ -71,7 +68,7 @@ async def render_upserts(
         start = {"name": name} if isinstance(name, str) else {}
         rendered = orjson.dumps({**start, "status": response.status_code})
         parts.append(b'%b,"problem":%b}' % (rendered[:-1], bytes(response.body)))
-    return b'{"items":[%b]}' % b",".join(parts)
+    return Response(b"".join((b'{"items":[', b",".join(parts), b"]}")), media_type=JSON)
 
 
 def _render_upsert_result(put: UpsertedJob, *, stored: bool) -> JobPutOut:

@@ -5,14 +5,13 @@ from fastapi import FastAPI, Request, Response
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import parse_json, read_json
+from tocsin.api.http.body import parse_json
 from tocsin.api.http.openapi import request_docs, response_docs
-from tocsin.api.http.responses import JSON
-from tocsin.api.http.workers import respond_from_worker
+from tocsin.api.http.workers import read_batch, respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
 from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.routes import PREFIX
-from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, render_upserts
+from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import CapacityExceeded
 from tocsin.services.jobs.schemas import BatchIn
@@ -45,13 +44,14 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def put_jobs(request: Request) -> Response:
         jobs = context.services.jobs.with_scope(get_caller_scope(request))
-        items = jobs.read_batch_items(await read_json(request, limit))
-        with tune_for_batch():
-            outcomes = await JobUpserter(jobs).put(items)
-            for outcome in outcomes:
-                if isinstance(outcome, CapacityExceeded):
-                    context.metrics.count_rejection(outcome.limit)
-            return Response(await render_upserts(items, outcomes, stored=True), media_type=JSON)
+        async with read_batch(context, request) as data:
+            items = jobs.read_batch_items(data)
+            with tune_for_batch():
+                outcomes = await JobUpserter(jobs).put(items)
+                for outcome in outcomes:
+                    if isinstance(outcome, CapacityExceeded):
+                        context.metrics.count_rejection(outcome.limit)
+                return await bulk_upsert_response(items, outcomes, stored=True)
 
     @app.post(
         COMPARE,
@@ -67,8 +67,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return await respond_from_worker(context, request, _compare, limit=limit)
 
 
-async def _compare(workspace: Workspace) -> bytes:
+async def _compare(workspace: Workspace) -> Response:
     jobs = workspace.draft(workspace.scope).jobs.with_scope(workspace.scope.for_draft())
     items = jobs.read_batch_items(parse_json(workspace.read_body()))
     outcomes = await JobUpserter(jobs).put(items, conditions=False)
-    return await render_upserts(items, outcomes, stored=False)
+    return await bulk_upsert_response(items, outcomes, stored=False)

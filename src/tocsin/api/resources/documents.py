@@ -36,6 +36,9 @@ DryRunQuery: TypeAlias = Annotated[
 
 _EDITOR = requires(Action.DEFINE, all_tags=True)
 
+Divert: TypeAlias = Callable[[Request, str | None, bool], Awaitable[Response | None]]
+"""Is given the request, the name in its path, and whether it is a dry run."""
+
 Render: TypeAlias = Callable[[Sequence[Document]], Awaitable[list[dict[str, Any]]]]
 
 
@@ -75,13 +78,15 @@ def add_document_routes(
     render: Render = _render_fields,
     redact: Callable[[dict[str, Any]], dict[str, Any]] | None = None,
     write_permission: RoutePermission = _EDITOR,
+    divert: Divert | None = None,
 ) -> None:
     """Add the routes that list, get, create, replace and delete one kind of named resource.
 
     ``schemas`` holds the schemas of the request body, of one resource and of the list. ``redact``
-    hides a resource's sensitive fields from callers who may not edit it.
+    hides a resource's sensitive fields from callers who may not edit it. ``divert`` may respond to
+    a request instead.
     """
-    # An owner lists thousands of names, and only `tocsin apply` writes it.
+    # An owner lists thousands of names.
     is_owner = kind is DocumentKind.OWNER
     limit = context.body_limits.batch if is_owner else context.body_limits.body
     body, one, many = schemas
@@ -116,6 +121,8 @@ def add_document_routes(
     )
     @requires(Action.READ, all_tags=True)
     async def list_documents(request: Request) -> Response:
+        if divert and (response := await divert(request, None, False)):
+            return response
         items = await render_redacted(request, await scoped(request).list())
         return json_response(items_json(items, None))
 
@@ -127,6 +134,8 @@ def add_document_routes(
     )
     @requires(Action.READ, all_tags=True)
     async def get_document(name: DocumentRef, request: Request) -> Response:
+        if divert and (response := await divert(request, name, False)):
+            return response
         (item,) = await render_redacted(request, [await scoped(request).get(name)])
         return json_response(item)
 
@@ -143,6 +152,8 @@ def add_document_routes(
     async def put_document(
         name: DocumentRef, request: Request, *, dry_run: DryRunQuery = False
     ) -> Response:
+        if divert and (response := await divert(request, name, dry_run)):
+            return response
         data = await read_json(request, limit)
         service = scoped(request, dry_run=dry_run)
         before = next((one for one in await service.list() if one.name == name), None)
@@ -163,12 +174,14 @@ def add_document_routes(
     )
     @write_permission
     async def delete_document(name: DocumentRef, request: Request) -> Response:
+        if divert and (response := await divert(request, name, False)):
+            return response
         await scoped(request).delete(name)
         if kind is DocumentKind.CHANNEL:  # Other kinds cannot be deleted while they are used.
             await warn_of_broken_users(request, name, deleted=True)
         return Response(status_code=204)
 
-    if is_owner:
+    if is_owner:  # Only `tocsin apply` writes it.
         return
 
     @app.post(

@@ -213,6 +213,7 @@ class BoundedHttpProtocol(HttpToolsProtocol):
         if left <= 0 and (self.flow.read_paused or self._is_duplex()):
             # The server paused reading, or the handler has its own timeout.
             left = 1.0
+            self._since += left  # A request that waited for a worker still has time to arrive.
         if left > 0:
             self._receive_timer = self.loop.call_later(left, self._check_slow_sender)
         elif self._head is None and self._body is None:

@@ -7,7 +7,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
-from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.dependencies.model import MAX_CHAIN, Parent
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition, JobView, plan_edit
@@ -121,6 +121,39 @@ def find_cycle(start: str, parents: Mapping[str, Collection[str]]) -> list[str] 
     return path[::-1]
 
 
+def find_cycles(parents: Mapping[str, str]) -> Iterator[list[str]]:
+    """Yield the members of each cycle among jobs that have one parent each, in linear time."""
+    visited: set[str] = set()
+    for start in parents:
+        path, name = [], start
+        while name in parents and name not in visited:
+            visited.add(name)
+            path.append(name)
+            name = parents[name]
+        if name in path:
+            yield path[path.index(name) :]
+
+
+def count_generations(
+    names: Sequence[str], parents: Mapping[str, Sequence[str]], known: dict[str, int]
+) -> int:
+    """Return the length of the longest chain that ends in one of some jobs.
+
+    ``known`` keeps each job's result for later calls.
+    """
+    pending, entered = list(names), set()
+    while pending:
+        name = pending[-1]
+        if name not in known and name not in entered:
+            entered.add(name)
+            pending += (parent for parent in parents.get(name, ()) if parent not in entered)
+            continue
+        pending.pop()
+        if name not in known:
+            known[name] = 1 + max((known.get(up, 0) for up in parents.get(name, ())), default=0)
+    return max((known[name] for name in names), default=0)
+
+
 def find_depths(jobs: Collection[Job]) -> dict[str, int]:
     """Return, by id, how many generations of a job's ancestors are among some jobs."""
     ids = {job.name: job.id for job in jobs}
@@ -143,6 +176,15 @@ def cycle_error(names: Sequence[str] = ()) -> InvalidInput:
     path = f" ({' after '.join(shown)})" if shown else ""
     message = f"would make the job wait for itself{path}; remove one of the links"
     return InvalidInput.of("after", message, "cycle")
+
+
+def long_chain_error(length: int) -> InvalidInput:
+    """Build the error for an ``after`` that would join too many jobs in a row."""
+    message = (
+        f"would make a chain of {length:,} jobs or more, and the limit is {MAX_CHAIN}; "
+        "combine some steps, or let independent ones share a parent"
+    )
+    return InvalidInput.of("after", message, "too_deep")
 
 
 def unknown_parent_error(position: int, parent: Parent) -> InvalidInput:

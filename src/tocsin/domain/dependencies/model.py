@@ -9,6 +9,9 @@ from tocsin.domain.value import Json, Value
 
 MAX_PARENTS = 20
 
+MAX_CHAIN = 100
+"""The most jobs in a row that a new link may join. Longer chains that are stored keep running."""
+
 MAX_WAIT: Millis = 31 * DAY
 
 ON_SUCCESS, ON_MISS = "succeeded", "missed"

@@ -43,6 +43,12 @@ def masked_spec(spec: JobSpec, written: str | None) -> Json:
 
 def masked_definition(definition: Mapping[str, Any]) -> dict[str, Any]:
     """Return a full or partial JSON definition with likely secrets masked."""
+    target = definition.get("target")
+    if isinstance(target, dict) and _json_size(target.get("body")) > MAX_AUDIT_BYTES:
+        # Searching it would take a tenth of a second, and only its size is kept.
+        masked = masked_definition({**definition, "target": target | {"body": None}})
+        masked = _limit_metadata(masked)
+        return masked | {"target": masked["target"] | {"body": _describe_size(target["body"])}}
     redacted = {
         name: target_class(value).redact(value)
         if name == "target" and isinstance(value, dict)
@@ -68,10 +74,18 @@ def _limit_size(redacted: dict[str, Any]) -> dict[str, Any]:
         return redacted
     target = redacted.get("target")
     if isinstance(target, dict) and target.get("body") is not None:
-        redacted["target"] = target | {"body": f"({_json_size(target['body']):,} bytes of JSON)"}
+        redacted["target"] = target | {"body": _describe_size(target["body"])}
+    return _limit_metadata(redacted)
+
+
+def _limit_metadata(redacted: dict[str, Any]) -> dict[str, Any]:
     if redacted.get("metadata") and _json_size(redacted["metadata"]) > MAX_AUDIT_BYTES // 2:
-        redacted["metadata"] = f"({_json_size(redacted['metadata']):,} bytes of JSON)"
+        redacted["metadata"] = _describe_size(redacted["metadata"])
     return redacted
+
+
+def _describe_size(value: Any) -> str:
+    return f"({_json_size(value):,} bytes of JSON)"
 
 
 def _json_size(value: Any) -> int:

@@ -3,6 +3,8 @@
 from collections.abc import Callable, Mapping, Sequence
 from difflib import get_close_matches
 from functools import cache
+from itertools import islice
+from json import JSONDecoder
 from typing import Any, Final, TypeVar, get_args
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError
@@ -66,10 +68,42 @@ def require_name(text: str, field: str) -> None:
 def validate_input(schema: type[T], data: object, read_only: frozenset[str] = frozenset()) -> T:
     """Validate data against a ``TypedDict``; raises ``InvalidInput`` with all problems."""
     try:
-        return _adapter(schema).validator.validate_python(data)  # type: ignore[no-any-return]
+        return _adapter(schema).validator.validate_python(_trim_unknown(schema, data))  # type: ignore[no-any-return]
     except ValidationError as error:
-        found = error.errors(include_url=False, include_input=False)[:MAX_PROBLEMS]
-        raise InvalidInput([to_field_problem(one, schema, read_only) for one in found]) from None
+        found = _first_errors(error, MAX_PROBLEMS)
+    raise InvalidInput([to_field_problem(one, schema, read_only) for one in found])
+
+
+def _trim_unknown(schema: object, data: object) -> object:
+    """Drop the unknown fields beyond those that get an error; the others would only cost time."""
+    if not isinstance(data, dict) or not is_typeddict(schema):
+        return data
+    if len(data) > 2 * MAX_PROBLEMS:
+        known = {name: data[name] for name in _field_types(schema) if name in data}
+        data = dict(islice(data.items(), 2 * MAX_PROBLEMS)) | known
+    for name, nested in _nested_schemas(schema):
+        if (trimmed := _trim_unknown(nested, data.get(name))) is not data.get(name):
+            data = data | {name: trimmed}
+    return data
+
+
+@cache
+def _nested_schemas(schema: Any) -> list[tuple[str, object]]:
+    found = ((name, _nested_schema(hint)) for name, hint in _field_types(schema).items())
+    return [(name, nested) for name, nested in found if nested]
+
+
+def _first_errors(error: ValidationError, count: int) -> Sequence[Mapping[str, Any]]:
+    """Return a few errors, without building objects for the 100,000 that a body can have."""
+    if error.error_count() <= count:
+        return error.errors(include_url=False, include_input=False)
+    text, decoder = error.json(include_url=False, include_input=False), JSONDecoder()
+    found: list[Mapping[str, Any]] = []
+    end = 0
+    while len(found) < count:
+        details, end = decoder.raw_decode(text, end + 1)  # After the bracket, or a comma.
+        found.append(details)
+    return found
 
 
 def validate_partial(
@@ -86,9 +120,9 @@ def validate_partial(
     Raises ``InvalidInput`` if nothing usable remains.
     """
     try:
-        return _adapter(schema).validator.validate_python(data), []
+        return _adapter(schema).validator.validate_python(_trim_unknown(schema, data)), []
     except ValidationError as error:
-        found = error.errors(include_url=False, include_input=False)
+        found = _first_errors(error, MAX_PROBLEMS + 1)
     problems = [to_field_problem(one, schema, read_only) for one in found[:MAX_PROBLEMS]]
     if not isinstance(data, dict) or len(found) > MAX_PROBLEMS:
         raise InvalidInput(problems)

@@ -3,6 +3,7 @@
 import asyncio
 import dataclasses
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+from itertools import islice
 from typing import Protocol, TypeAlias
 
 from msgspec.structs import replace
@@ -26,6 +27,7 @@ from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.masking import masked_spec
+from tocsin.services.common.pacing import Pacer
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import MAX_PROBLEMS
@@ -34,9 +36,10 @@ from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.dependencies import (
     ParentFinder,
+    named_parents,
     parent_job_names,
-    parents_first,
     require_inherited_interval,
+    sort_parents_first,
 )
 from tocsin.services.jobs.namespace_limits import LimitCache, NamespaceLimits
 from tocsin.services.jobs.runner_managed import split_paused
@@ -67,7 +70,7 @@ EAGER_GUARD_SIZE = 20
 """From this many jobs, listing the nodes costs less than searching each job for new features."""
 
 BATCH_SLICE = 200
-"""Jobs validated before yielding to the event loop: about 2 ms."""
+"""Jobs that are validated together, and share what is read for that."""
 
 
 class _Store(
@@ -168,13 +171,13 @@ class JobCreator(ScopedService):
         self, items: Sequence[object], now: Millis
     ) -> tuple[list[NewJob], list[FieldProblem]]:
         reader = self.new_parser(now)
-        groups, cycles = parents_first(items)
+        groups, cycles = await sort_parents_first(items)
         parents = ParentFinder(self._store, self._scope) if len(groups) > 1 else None
         order = [index for group in groups for index in group]
         new_jobs: dict[int, NewJob] = {}
         problems = [
             problem
-            for index, error in cycles.items()
+            for index, error in islice(cycles.items(), MAX_PROBLEMS)
             for problem in error.with_prefix(f"jobs.{index}").problems
         ]
         for start in range(0, len(order), BATCH_SLICE):
@@ -226,7 +229,13 @@ class JobCreator(ScopedService):
         pools: set[str] | None = None
         calendars: dict[str, OpenDays] = {}
         channels: Sequence[Document] = ()
+        if named := named_parents(items):
+            parents = parents or ParentFinder(self._store, self._scope)
+            await parents.load_ancestors(named)
+        pacer = Pacer()
         for item in items:
+            if checked and pacer.is_due():
+                await pacer.pause()
             try:
                 fields, paused = split_paused(item) if runner else (item, False)
                 one = reader.read(fields)
@@ -234,9 +243,7 @@ class JobCreator(ScopedService):
                     calendars = calendars or await load_calendars(self._store, one.job.namespace)
                     one = _with_calendar(one, calendars)
                 if one.job.spec.after:
-                    if parents is None:
-                        earlier = (new.job for new in checked if isinstance(new, NewJob))
-                        parents = ParentFinder(self._store, self._scope, earlier)
+                    parents = parents or ParentFinder(self._store, self._scope)
                     one = await self._with_parents(one, parents)
                 if runner:
                     one = mark_managed(one, runner, paused=paused)

@@ -1,5 +1,6 @@
 """Validation of a job's ``after`` and ``wait``, and the order in which related jobs are saved."""
 
+import asyncio
 import re
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
@@ -10,13 +11,23 @@ from typing import Any, Protocol
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
     MAX_NAMED,
+    count_generations,
     cycle_error,
     find_cycle,
+    find_cycles,
     follow_parents,
+    long_chain_error,
     unknown_parent_error,
     used_parent_error,
 )
-from tocsin.domain.dependencies.model import MAX_WAIT, ON_MISS, ON_SUCCESS, Parent
+from tocsin.domain.dependencies.model import (
+    MAX_CHAIN,
+    MAX_PARENTS,
+    MAX_WAIT,
+    ON_MISS,
+    ON_SUCCESS,
+    Parent,
+)
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobSpec
@@ -32,8 +43,7 @@ from tocsin.store.port import ChildReader, JobStore, MonitorDefinitionStore
 
 MAX_LISTED_CHILDREN = 200
 
-MAX_CYCLE_SEARCHES = 100
-"""Jobs whose cycle is named. Others fail when they are saved."""
+SORTED_AT_ONCE = 1_000
 
 _NAME = re.compile(NAME_PATTERN)
 _FORMS = "must be a job's name, {monitor: NAME} or {monitor: NAME, on: missed}"
@@ -110,22 +120,34 @@ class Relatives:
 class ParentFinder:
     """Finds the parents that definitions name, for one caller and request."""
 
-    def __init__(self, store: _Store, scope: CallerScope, new: Iterable[Job] = ()) -> None:
+    def __init__(self, store: _Store, scope: CallerScope) -> None:
         self._store = store
         self._scope = scope
         self._found: dict[tuple[SubjectKind, str], Job | Monitor | None] = {}
-        for job in new:
-            self.add(job)
+        self._parents: dict[str, list[str]] = {}
+        """The parents of each job whose ancestors are all loaded."""
+        self._generations: dict[str, int] = {}
 
     def add(self, job: Job) -> None:
         """Make a job known that is saved together with its children."""
         self._found[SubjectKind.JOB, job.name] = job
+        self._parents[job.name] = parent_job_names(job.spec)
+
+    async def load_ancestors(self, names: Iterable[str]) -> None:
+        """Load some jobs and their ancestors, with one query for each generation."""
+        level = {name for name in names if name not in self._parents}
+        while level:
+            found = await self._store.find_jobs(self._scope.namespace, sorted(level))
+            self._parents |= {name: [] for name in level}
+            for job in found.values():
+                self.add(job)
+            level = {up for name in found for up in self._parents[name] if up not in self._parents}
 
     async def resolve(self, spec: JobSpec, previous: Job | None = None) -> JobSpec:
         """Return a definition with the schedule that it inherits.
 
-        Raises ``InvalidInput`` for an unknown parent or a cycle. A job keeps the parents of its
-        ``previous`` version even if the caller cannot see them.
+        Raises ``InvalidInput`` for an unknown parent, a cycle or too long a chain. A job keeps the
+        parents of its ``previous`` version even if the caller cannot see them.
         """
         kept = () if previous is None else previous.spec.after
         parents = []
@@ -140,8 +162,8 @@ class ParentFinder:
         resolved = follow_parents(spec, parents)
         if resolved.schedule.is_on_demand and any(entry.standby for entry in spec.after):
             raise InvalidInput.of("schedule", "is required: the first parent has none", "required")
-        if previous is not None and not set(spec.after).issubset(kept):
-            await self._reject_cycle(previous.name, resolved)
+        if added := [entry for entry in resolved.after if entry not in kept]:
+            await self._check_new_links(added, resolved, previous)
         return resolved
 
     async def list_relatives(self, job: Job) -> Relatives:
@@ -184,15 +206,21 @@ class ParentFinder:
             self._found[key] = found
         return self._found[key]
 
-    async def _reject_cycle(self, name: str, spec: JobSpec) -> None:
-        parents = {name: parent_job_names(spec)}
-        level = set(parents[name]) - {name}
-        while level:
-            found = await self._store.find_jobs(self._scope.namespace, sorted(level))
-            parents.update({one: parent_job_names(job.spec) for one, job in found.items()})
-            level = {one for key in found for one in parents[key]} - parents.keys()
-        if cycle := find_cycle(name, parents):
-            raise cycle_error(cycle if self._scope.sees_all_jobs else ())
+    async def _check_new_links(
+        self, added: Sequence[Parent], spec: JobSpec, previous: Job | None
+    ) -> None:
+        if not (names := [entry.name for entry in added if entry.kind is SubjectKind.JOB]):
+            return
+        await self.load_ancestors(names)
+        length = 1
+        if previous is not None:
+            links = self._parents | {previous.name: parent_job_names(spec)}
+            if cycle := find_cycle(previous.name, links):
+                raise cycle_error(cycle if self._scope.sees_all_jobs else ())
+            length += await self._store.count_generations_below(previous.id, limit=MAX_CHAIN)
+        length += count_generations(names, self._parents, self._generations)
+        if length > MAX_CHAIN:
+            raise long_chain_error(length)
 
 
 def parent_job_names(spec: JobSpec) -> list[str]:
@@ -200,10 +228,29 @@ def parent_job_names(spec: JobSpec) -> list[str]:
     return [one.name for one in spec.after if one.kind is SubjectKind.JOB]
 
 
+def named_parents(items: Iterable[object]) -> set[str]:
+    """Return the jobs that unvalidated definitions name as their parents."""
+    return {
+        name
+        for item in items
+        if isinstance(item, dict) and "after" in item
+        for name in _parent_names(item)
+    }
+
+
+async def sort_parents_first(
+    items: Sequence[object],
+) -> tuple[list[list[int]], dict[int, InvalidInput]]:
+    """Like ``parents_first``, but without holding up the event loop."""
+    if len(items) <= SORTED_AT_ONCE:
+        return parents_first(items)
+    return await asyncio.to_thread(parents_first, items)
+
+
 def parents_first(items: Sequence[object]) -> tuple[list[list[int]], dict[int, InvalidInput]]:
     """Group the indexes of unvalidated definitions so that each job follows its parents' groups.
 
-    Also returns an error for each job that is part of a cycle. Their children are the last group.
+    Also returns an error for the jobs of cycles. Other blocked jobs are the last group.
     """
     named = {
         index: list(_parent_names(item))
@@ -227,19 +274,30 @@ def parents_first(items: Sequence[object]) -> tuple[list[list[int]], dict[int, I
         groups.append(sorted(ready))
         sorter.done(*ready)
     blocked = named.keys() - {index for group in groups for index in group}
-    graph = {str(names[index]): named[index] for index in blocked}
+    # Each blocked job has a blocked parent. Following only the first finds enough of the cycles.
+    first_parents = {
+        str(names[index]): next(name for name in named[index] if indexes.get(name) in blocked)
+        for index in sorted(blocked)
+        if indexes.get(str(names[index])) == index
+    }
     errors = {
-        index: cycle_error(cycle)
-        for index in sorted(blocked)[:MAX_CYCLE_SEARCHES]
-        if (cycle := find_cycle(str(names[index]), graph))
+        indexes[name]: cycle_error(_path_from(cycle, at))
+        for cycle in find_cycles(first_parents)
+        for at, name in enumerate(cycle)
     }
     if rest := sorted(blocked - errors.keys()):
         groups.append(rest)
     return groups, errors
 
 
+def _path_from(cycle: Sequence[str], start: int) -> list[str]:
+    """Return a member's way around its cycle, with enough steps for ``cycle_error``."""
+    steps = range(start, start + min(len(cycle), MAX_NAMED + 2))
+    return [*(cycle[step % len(cycle)] for step in steps), cycle[start]]
+
+
 def _parent_names(item: Mapping[str, Any]) -> Iterator[str]:
-    for entry in item["after"] if isinstance(item["after"], list) else ():
+    for entry in item["after"][:MAX_PARENTS] if isinstance(item["after"], list) else ():
         name = entry.get("job") if isinstance(entry, dict) else entry
-        if isinstance(name, str):
+        if isinstance(name, str) and _NAME.fullmatch(name):
             yield name

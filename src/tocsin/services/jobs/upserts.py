@@ -16,7 +16,7 @@ from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.jobs.creation import BATCH_SLICE
-from tocsin.services.jobs.dependencies import parents_first
+from tocsin.services.jobs.dependencies import sort_parents_first
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService, job_fields
 from tocsin.services.jobs.stream import StreamLine
@@ -24,6 +24,8 @@ from tocsin.store.port import NewJob
 
 CONCURRENCY = 16
 """Jobs that are compared, and changed where they differ, at the same time."""
+
+TRANSACTION_BYTES = 1_048_576
 
 _ITEM_ERRORS = (InvalidInput, Forbidden, NotFound, Conflict, CapacityExceeded)
 _OPAQUE_FIELDS = frozenset({"target.body", "target.headers", "metadata"})
@@ -86,7 +88,7 @@ class JobUpserter:
         With ``conditions``, ``if_version`` is the required version; 0 means that the job must not
         exist. New jobs whose names are in ``paused`` are created paused. Parents are saved first.
         """
-        groups, cycles = parents_first(items)
+        groups, cycles = await sort_parents_first(items)
         outcomes: dict[int, Outcome] = dict(cycles)
         seen: set[str] = set()
         for group in groups:
@@ -102,6 +104,7 @@ class JobUpserter:
         )
         outcomes: dict[int, Outcome] = {}
         new: list[tuple[int, dict[str, Any]]] = []
+        starting = asyncio.Lock()
 
         async def take(index: int, item: object) -> UpsertedJob | None:
             """Process one definition; ``None`` if it is new."""
@@ -113,6 +116,8 @@ class JobUpserter:
             if before is None and version is None and not looks_like_uuid(name):
                 new.append((index, data))
                 return None
+            async with starting:  # One validation in each turn of the event loop.
+                await asyncio.sleep(0)
             return await self._put_one(name, data, before, version)
 
         for start in range(0, len(items), CONCURRENCY):
@@ -145,13 +150,14 @@ class JobUpserter:
     async def _create_new_jobs(
         self, numbered: Sequence[tuple[int, dict[str, Any]]], paused: Container[str]
     ) -> dict[int, Outcome]:
-        """Create jobs in one transaction, or one by one if another request took a job's name."""
+        """Create jobs in few transactions, or one by one if another request took a job's name."""
         stream = self._jobs.stream()
         lines: list[StreamLine] = []
         for start in range(0, len(numbered), BATCH_SLICE):
             lines += await stream.validate(numbered[start : start + BATCH_SLICE])
             await asyncio.sleep(0)
-        stored = await stream.store([_pause_if_named(line, paused) for line in lines])
+        parts = _divide([_pause_if_named(line, paused) for line in lines])
+        stored = [outcome for part in parts for outcome in await stream.store(part)]
         outcomes: dict[int, Outcome] = {}
         for (index, data), outcome in zip(numbered, stored, strict=True):
             if isinstance(outcome, NewJob):
@@ -167,6 +173,16 @@ class JobUpserter:
                 assert isinstance(outcome, Exception)  # noqa: S101  # no key, so no replay
                 raise outcome
         return outcomes
+
+
+def _divide(lines: Sequence[StreamLine]) -> Iterator[Sequence[StreamLine]]:
+    """Cut lines into transactions for which a ping does not wait long."""
+    start = size = 0
+    for end, line in enumerate(lines, 1):
+        size += len(line.checked.written or "") if isinstance(line.checked, NewJob) else 0
+        if size >= TRANSACTION_BYTES or end == len(lines):
+            yield lines[start:end]
+            start, size = end, 0
 
 
 def _pause_if_named(line: StreamLine, names: Container[str]) -> StreamLine:

@@ -13,12 +13,12 @@ from tocsin.domain.resources.references import Reference
 from tocsin.domain.schedule.open_days import decode_open_days
 from tocsin.services.calendars.service import CalendarService
 from tocsin.services.common.documents import DocumentService
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.resources.steps import (
     Handler,
     Resource,
     Step,
     StepAction,
-    cooperatively,
     to_save,
 )
 from tocsin.services.secrets.service import SecretView

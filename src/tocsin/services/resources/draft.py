@@ -107,6 +107,7 @@ class DraftStore:
         self._monitor_count: int | None = None
 
         # These reads return the stored state, without the draft's writes.
+        self.count_generations_below = store.count_generations_below
         self.count_monitors = store.count_monitors
         self.failing_channels = store.failing_channels
         self.find_by_ping_ids = store.find_by_ping_ids

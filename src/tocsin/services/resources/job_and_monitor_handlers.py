@@ -25,6 +25,7 @@ from tocsin.domain.resources.references import (
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.redaction import MASK
 from tocsin.services.common.masking import masked_definition
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parent_job_names, parents_first
 from tocsin.services.jobs.service import JobService, job_fields
@@ -36,7 +37,6 @@ from tocsin.services.resources.steps import (
     Resource,
     Step,
     StepAction,
-    cooperatively,
     to_save,
 )
 from tocsin.store.port import JobQuery

@@ -2,13 +2,14 @@
 
 from typing import TYPE_CHECKING, Annotated, Any, Literal
 
+import orjson
 from pydantic import Field, with_config
 from typing_extensions import TypedDict, override
 
 from tocsin.domain.resources.kinds import SECTIONS
 from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
 from tocsin.services.common.validation import STRICT, validate_input
-from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.port.documents import Document, DocumentKind, EncodedJson
 
 if TYPE_CHECKING:
     Section = str
@@ -37,9 +38,12 @@ class OwnerService(DocumentService):
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
         fields = validate_input(OwnerIn, data, READ_ONLY)
-        return DocumentContent(
-            data={"owns": {kind: dict(names) for kind, names in fields["owns"].items()}}
-        )
+        return DocumentContent(data=EncodedJson(orjson.dumps({"owns": fields["owns"]}).decode()))
+
+    async def stored_size(self) -> int:
+        """Return the size of the namespace's records as JSON, without decoding them."""
+        records = [document.data for document in await self.list()]
+        return sum(len(record.text) for record in records if isinstance(record, EncodedJson))
 
     @override
     def audit_fields(self, document: Document) -> dict[str, Any]:

@@ -14,10 +14,13 @@ from tocsin.services.resources.export import keep_ended_parents
 from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.import_sources import find_replacing_steps
 from tocsin.services.resources.ownership import Ownership
-from tocsin.services.resources.saving import delete_resource, save_owner, save_steps
+from tocsin.services.resources.saving import delete_resource, save_steps
 from tocsin.services.resources.schemas import ApplyIn
 from tocsin.services.resources.steps import Step, StepAction
 from tocsin.services.workers.workspace import Workspace
+
+MIN_STEP_MEMORY = 1_000
+"""Fewer bytes than any step needs, so that a file which cannot fit is refused before the work."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -78,7 +81,7 @@ class Planner:
                 await self._workspace.save(delete_resource, self._scope, step.kind, step.name)
             failed = step.error is not None  # It may refer to later deletions.
         for name, record in ownership.find_changes(plan.steps).items():
-            await self._workspace.save(save_owner, self._scope, name, record)
+            await self._services.owners.with_scope(self._scope).put(name, record)
         return plan
 
     async def _plan(self, ownership: Ownership) -> Plan:
@@ -113,7 +116,7 @@ class Planner:
             _refuse(steps, wanted, refusals)
         records = ownership.find_changes(steps)
         for name, record in records.items():
-            await save_owner(draft, writer, name, record)
+            await draft.owners.with_scope(writer).put(name, record)
         return Plan(
             steps=steps,
             obsolete=len(obsolete),
@@ -122,6 +125,8 @@ class Planner:
         )
 
     async def _read_steps(self) -> list[Step[Any]]:
+        count = sum(map(len, self._request["resources"].values()))
+        self._workspace.require_memory(count * MIN_STEP_MEMORY)
         steps: list[Step[Any]] = []
         for kind in KINDS:
             items = self._request["resources"].get(plural(kind), [])

@@ -51,10 +51,3 @@ async def delete_resource(
 ) -> None:
     """Delete a resource of any kind."""
     await make_handlers(services, scope)[kind].delete(name)
-
-
-async def save_owner(
-    services: ResourceServices, scope: CallerScope, name: str, record: object
-) -> None:
-    """Record which resources an owner has."""
-    await services.owners.with_scope(scope).put(name, record)

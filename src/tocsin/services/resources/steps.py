@@ -1,6 +1,5 @@
 """The steps of a plan, and the interface through which it handles each kind of resource."""
 
-import asyncio
 from abc import ABC, abstractmethod
 from collections.abc import AsyncIterator, Collection, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -23,9 +22,6 @@ from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
 
 T = TypeVar("T")
-
-SLICE = 100
-"""Steps that are handled before yielding to the event loop."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -193,11 +189,3 @@ class Handler(ABC, Generic[T]):
 def to_save(steps: Iterable[Step[T]]) -> list[tuple[Step[T], dict[str, Any]]]:
     """Return the steps that have a definition and no error, each with its definition."""
     return [(one, one.definition) for one in steps if one.definition is not None and not one.error]
-
-
-async def cooperatively(items: Iterable[T]) -> AsyncIterator[T]:
-    """Yield items, and let fires and heartbeats run in between: a draft rarely has to wait."""
-    for count, item in enumerate(items, 1):
-        yield item
-        if count % SLICE == 0:
-            await asyncio.sleep(0)

@@ -65,7 +65,7 @@ class Turn:
     def __init__(self, process: WorkerProcess, limits: WorkerLimits) -> None:
         self.process = process
         self.timeout = asyncio.timeout(limits.timeout / 1_000)
-        self.is_saving = False
+        self.is_saving = self.is_handed_over = False
         self.failure: TocsinError | None = None
         self._limits = limits
 
@@ -93,6 +93,13 @@ class Turn:
         """Record that changes are being stored. Each part gets the time limit anew."""
         self.is_saving = True
         self.timeout.reschedule(asyncio.get_running_loop().time() + self._limits.timeout / 1_000)
+
+    def hand_over(self) -> None:
+        """Record that the node does the rest itself, so that stopping the worker is of no use."""
+        self.is_handed_over = True
+        self.timeout.reschedule(None)
+        if self.process.memory > MAX_IDLE_MEMORY:
+            self.process.stop()
 
     def exceed(self, limit: str, cause: str, setting: str) -> TocsinError:
         """Stop the worker because of a limit, and return the error for the caller."""
@@ -162,7 +169,7 @@ class WorkerPool:
                 if not turn.timeout.expired():
                     raise
                 cause = f"this request takes longer than {format_duration(self._limits.timeout)}"
-                raise turn.exceed("time", cause, "raise TOCSIN_WORKER_TIMEOUT") from None
+                raise turn.exceed("time", cause, "raise TOCSIN_HEAVY_REQUEST_TIMEOUT") from None
             finally:
                 watching.cancel()
                 self._turns.remove(turn)
@@ -206,11 +213,10 @@ class WorkerPool:
 
     async def _watch_memory(self, turn: Turn) -> None:
         """Stop a turn's worker if memory is short and no other worker is larger."""
-        while True:
-            await asyncio.sleep(CHECK_INTERVAL)
+        while not (turn.is_handed_over or turn.failure):
             if not self._has_room(turn) and turn is max(self._turns, key=_worker_memory):
                 self._exceed_memory(turn)
-                return
+            await asyncio.sleep(CHECK_INTERVAL)
 
     def _has_room(self, turn: Turn, more: int = 0) -> bool:
         share = MEMORY_SHARE_WHILE_SAVING if turn.is_saving else MEMORY_SHARE

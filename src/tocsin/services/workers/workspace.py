@@ -43,13 +43,22 @@ async def run_in_worker(
 
     ``body`` is read during the turn, so that waiting requests use no memory.
     """
-    factory = services.factory
     async with services.workers.turn(scope) as turn:
-        host = _Host(services=services, turn=turn, namespace=scope.namespace, body=body)
-        secrets = factory.vault.content(scope.namespace)
-        return await turn.call(
-            _run, work, scope, factory.options, secrets, factory.now(), host=host
-        )
+        return await run_in_turn(turn, services, scope, work, body)
+
+
+async def run_in_turn(
+    turn: Turn,
+    services: Services,
+    scope: CallerScope,
+    work: Callable[["Workspace"], Coroutine[Any, Any, T]],
+    body: AsyncIterator[bytes] | None,
+) -> T:
+    """Like ``run_in_worker``, for a caller who has the turn."""
+    factory = services.factory
+    host = _Host(services=services, turn=turn, namespace=scope.namespace, body=body)
+    secrets = factory.vault.content(scope.namespace)
+    return await turn.call(_run, work, scope, factory.options, secrets, factory.now(), host=host)
 
 
 def _run(
@@ -85,7 +94,7 @@ class Workspace:
             offload=_run_here,
         )
         self.services = factory.make(Bus(), options.catalog(store))
-        """For reading. Their caches and listeners are not the node's, so write with ``save``."""
+        """Their caches and listeners are not the node's, so most writes need ``save``."""
         self.draft = factory.draft
         self.timeline = TimelineService(store=store, now=self.now).with_scope(scope)
 
@@ -215,6 +224,8 @@ async def _save(
 async def _call_store(
     host: _Host, name: str, arguments: Sequence[object], options: Mapping[str, object]
 ) -> object:
+    if "audit" in options:  # Only writes have it.
+        host.turn.note_saving()
     return await getattr(host.services.factory.store, name)(*arguments, **options)
 
 

@@ -39,6 +39,9 @@ class ChildReader(Protocol):
     async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
         """List the jobs whose ``after`` names a job or monitor, oldest first."""
 
+    async def count_generations_below(self, job_id: str, *, limit: int) -> int:
+        """Return the length of the longest chain of a job's descendants, up to ``limit``."""
+
     async def list_followers(self, parent: Job | Monitor) -> Sequence[Follower]:
         """List a parent's children, and all jobs that inherit its schedule through them.
 

@@ -7,15 +7,48 @@ Each schedule that names a calendar holds a copy of its days, and the store keep
 - Saving a job, monitor or silence with an outdated copy raises ``Conflict``.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import NamedTuple, Protocol
+
+import orjson
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.kinds import DocumentKind as DocumentKind  # noqa: PLC0414  # re-exported
 from tocsin.domain.resources.references import Reference
+
+
+class EncodedJson(Mapping[str, Json]):
+    """An object that is decoded when it is first read, and is stored and pickled as its text.
+
+    An owner's record can have 64 MB, and the node only passes it between the store and a worker.
+    """
+
+    def __init__(self, text: str) -> None:
+        self.text = text
+
+    @cached_property
+    def _value(self) -> dict[str, Json]:
+        return dict(orjson.loads(self.text))
+
+    def __getitem__(self, key: str) -> Json:
+        """Return a member."""
+        return self._value[key]
+
+    def __iter__(self) -> Iterator[str]:
+        """Iterate over the keys."""
+        return iter(self._value)
+
+    def __len__(self) -> int:
+        """Count the members."""
+        return len(self._value)
+
+    def __reduce__(self) -> tuple[object, ...]:
+        """Pickle only the text."""
+        return EncodedJson, (self.text,)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

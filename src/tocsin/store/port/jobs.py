@@ -207,10 +207,13 @@ class JobStore(Protocol):
         """Return jobs keyed by name; unknown names are omitted."""
 
     async def list_jobs(self, query: JobQuery) -> Page[JobView]:
-        """Return a page of jobs."""
+        """Return a page of jobs. One of large definitions ends early."""
 
     async def list_scheduled_jobs(self, query: JobQuery) -> ScheduledJobList:
-        """List matching jobs by next fire time, ignoring the query's sort and cursor."""
+        """List matching jobs by next fire time, ignoring the query's sort and cursor.
+
+        A list of large definitions ends early.
+        """
 
     async def change_job(
         self,

@@ -67,6 +67,17 @@ def list_child_ids(conn: Connection, parent_id: str, limit: int) -> Sequence[str
     return conn.scalars(_CHILDREN, {"of": parent_id, "limit": limit}).all()
 
 
+def count_generations_below(conn: Connection, job_id: str, *, limit: int) -> int:
+    """Implement ``ChildReader.count_generations_below``."""
+    level = {job_id}
+    for count in range(limit):
+        parts = sorted_chunks(level)
+        level = {row.job_id for part in parts for row in conn.execute(_LINKS_TO, {"ids": part})}
+        if not level:
+            return count
+    return limit
+
+
 def list_stale_children(conn: Connection, limit: int) -> Sequence[str]:
     """Return the ids of jobs that have not followed an edit of a parent yet."""
     return conn.scalars(_STALE, {"limit": limit}).all()

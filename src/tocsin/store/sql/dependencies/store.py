@@ -19,6 +19,7 @@ from tocsin.store.sql.common.base import engine_transaction, read_transaction
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies.parent_links import (
     ParentLinks,
+    count_generations_below,
     list_child_ids,
     list_stale_children,
 )
@@ -67,6 +68,11 @@ class SqlDependencies(SqlJobs, DependencyStore):
         ids = list_child_ids(conn, parent_id, limit)
         found = ParentLinks(conn, self._statements, self._cache).load_jobs(ids)
         return [found[one] for one in ids if one in found]
+
+    @override
+    @read_transaction
+    def count_generations_below(self, conn: Connection, job_id: str, *, limit: int) -> int:
+        return count_generations_below(conn, job_id, limit=limit)
 
     @override
     @read_transaction

@@ -16,6 +16,20 @@ from tocsin.store.sql.common.statements import Statements
 log = structlog.stdlib.get_logger("tocsin.store")
 
 
+MAX_CACHED_SIZE = 16_384
+"""A definition that is larger, by ``decoded_size``, is decoded each time it is needed."""
+
+
+def decoded_size(definition: str) -> int:
+    """Return roughly how much memory a definition's JSON takes once it is decoded."""
+    return len(definition) + 64 * (definition.count("[") + definition.count("{"))
+
+
+def row_size(row: Row) -> int:
+    """Return the ``decoded_size`` of a ``READ_JOB_COLUMNS`` row."""
+    return decoded_size(row[7])
+
+
 class JobCache:
     """A bounded, two-generation cache of decoded jobs, validated by version.
 
@@ -98,13 +112,19 @@ class JobCache:
                 log.error("job.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
         return found
 
+    def keep_rows(self, rows: Sequence[Row]) -> dict[str, Job]:
+        """Like ``decode_rows``, and cache the jobs that are not too large."""
+        found = self.decode_rows(rows)
+        large = {str(row[0]) for row in rows if row_size(row) > MAX_CACHED_SIZE}
+        self.put(job for job_id, job in found.items() if job_id not in large)
+        return found
+
     def _fetch_jobs(
         self, conn: Connection, statements: Statements, ids: Sequence[str]
     ) -> dict[str, Job]:
         found: dict[str, Job] = {}
         for start in range(0, len(ids), CHUNK):
-            found.update(self.decode_rows(statements.load_jobs(conn, ids[start : start + CHUNK])))
-        self.put(found.values())
+            found |= self.keep_rows(list(statements.load_jobs(conn, ids[start : start + CHUNK])))
         return found
 
     def _insert_job(self, job: Job) -> None:

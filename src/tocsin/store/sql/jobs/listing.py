@@ -1,6 +1,6 @@
 """Paginated job queries."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeAlias
 
@@ -11,9 +11,10 @@ from tocsin.domain.executions.model import State
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobQuery, JobSort, JobView, Page, ScheduledJobList
 from tocsin.store.port.jobs import COUNTED_PAGES
-from tocsin.store.sql.common.ids import is_id, sorted_chunks
+from tocsin.store.sql.common.ids import is_id
+from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.cache import JobCache, row_size
 from tocsin.store.sql.jobs.filters import LAST_STATE, JobFilter, build_filter
 from tocsin.store.sql.jobs.scans import JobOrder, JobScan, Position
 from tocsin.store.sql.jobs.tables import DELETED, FAILING, NOT_DELETED, health, jobs, timers
@@ -21,6 +22,12 @@ from tocsin.store.sql.jobs.views import load_job_views
 
 _Match: TypeAlias = tuple[Any, ...]
 """A job's sort key or ``None``, and its id. The last of a page is its cursor."""
+
+MAX_PAGE_SIZE = 8 * 1_048_576
+MAX_SCHEDULED_SIZE = 64 * 1_048_576
+"""The ``decoded_size`` at which a page, and the list of scheduled jobs, end early."""
+
+ROWS_PER_READ = 100
 
 _BY_ID = JobOrder(columns=[jobs.c.id], index="sqlite_autoindex_jobs_1")
 _BY_FIRE = JobOrder(columns=[timers.c.fire_at, timers.c.job_id], index="timers_fire")
@@ -43,10 +50,11 @@ def list_jobs(
     )
     # One more shows whether a page follows.
     found = [] if filters is None else find(conn, query, filters, query.limit + 1)
-    page = [job for job, _ in _load_jobs(conn, statements, cache, found[: query.limit])]
+    rows, count = _load_rows(conn, statements, found[: query.limit], MAX_PAGE_SIZE)
+    page = [job for job, _ in _in_order(cache.decode_rows(rows), found)]
     return Page(
         items=load_job_views(conn, page, query.now),
-        next=found[query.limit - 1] if len(found) > query.limit else None,
+        next=found[count - 1] if len(found) > count else None,
     )
 
 
@@ -64,15 +72,30 @@ def list_scheduled_jobs(
     if total == size:
         counted = select(jobs.c.id).where(*filters.conditions).limit(COUNTED_PAGES * size)
         total = conn.execute(select(func.count()).select_from(counted.subquery())).scalar_one()
-    return ScheduledJobList(jobs=_load_jobs(conn, statements, cache, found), total=total)
+    rows, _ = _load_rows(conn, statements, found, MAX_SCHEDULED_SIZE)
+    # Cached, because the web UI polls this list.
+    return ScheduledJobList(jobs=_in_order(cache.keep_rows(rows), found), total=total)
 
 
-def _load_jobs(
-    conn: Connection, statements: Statements, cache: JobCache, matches: Sequence[_Match]
-) -> list[tuple[Job, Any]]:
+def _load_rows(
+    conn: Connection, statements: Statements, matches: Sequence[_Match], size: int
+) -> tuple[list[Row], int]:
+    """Load the first matches until they have a size; return their rows, and how many they are."""
+    rows: list[Row] = []
+    for start in range(0, len(matches), ROWS_PER_READ):
+        ids = [job_id for _, job_id in matches[start : start + ROWS_PER_READ]]
+        loaded = {str(row[0]): row for row in statements.load_jobs(conn, sorted(ids))}
+        for count, job_id in enumerate(ids, start + 1):
+            if (row := loaded.get(job_id)) is not None:
+                rows.append(row)
+                size -= row_size(row)
+            if size <= 0:
+                return rows, count
+    return rows, len(matches)
+
+
+def _in_order(found: Mapping[str, Job], matches: Sequence[_Match]) -> list[tuple[Job, Any]]:
     """Return the readable jobs with their sort keys."""
-    parts = sorted_chunks(job_id for _, job_id in matches)
-    found = cache.decode_rows(row for ids in parts for row in statements.load_jobs(conn, ids))
     return [(found[job_id], key) for key, job_id in matches if job_id in found]
 
 

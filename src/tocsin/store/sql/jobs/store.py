@@ -15,6 +15,7 @@ from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import (
@@ -78,6 +79,7 @@ from tocsin.store.sql.jobs.bookkeeping import (
     reject_taken_names,
     update_required_capability,
 )
+from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE, decoded_size
 from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
@@ -213,12 +215,9 @@ class SqlJobs(StoreBase, JobStore):
 
     @override
     async def list_scheduled_jobs(self, query: JobQuery) -> ScheduledJobList:
-        found = await self._db.read(
+        return await self._db.read(
             lambda conn: list_scheduled_jobs(conn, self._statements, self._cache, query)
         )
-        # Cached, because the web UI polls this list.
-        self._cache.put(job for job, _ in found.jobs)
-        return found
 
     def _change_job(
         self,
@@ -393,7 +392,9 @@ def _jobs_due_soon(new: Sequence[NewJob]) -> list[Job]:
     return [
         one.job
         for one in new
-        if one.timer is not None and one.timer.due_at - one.job.created_at < CACHE_HORIZON
+        if one.timer is not None
+        and one.timer.due_at - one.job.created_at < CACHE_HORIZON
+        and decoded_size(one.written or spec_text(one.job.spec)) <= MAX_CACHED_SIZE
     ]
 
 

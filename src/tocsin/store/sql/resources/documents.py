@@ -7,7 +7,7 @@ from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.schedule import schedule_from_json
-from tocsin.store.port.documents import Document, DocumentKind, DocumentStore
+from tocsin.store.port.documents import Document, DocumentKind, DocumentStore, EncodedJson
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts.incidents import request_review
 from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
@@ -47,12 +47,15 @@ class SqlDocuments(StoreBase, DocumentStore):
     ) -> bool:
         conn = tx.conn
         row = {column.name: getattr(document, column.name) for column in documents.columns}
-        row |= {"kind": document.kind.value, "data": dump_json(dict(document.data))}
+        data = document.data
+        text = data.text if isinstance(data, EncodedJson) else dump_json(dict(data))
+        row |= {"kind": document.kind.value, "data": text}
         is_channel = document.kind is DocumentKind.CHANNEL
         moved = is_channel and _destination_changed(conn, document)
         changes_days = document.kind is DocumentKind.CALENDAR and _days_changed(conn, document)
         if (
-            isinstance(recurring := document.data.get("recurring"), dict)
+            document.kind is DocumentKind.SILENCE
+            and isinstance(recurring := data.get("recurring"), dict)
             and "calendar" in recurring
         ):
             require_current_calendars(conn, [(document.namespace, schedule_from_json(recurring))])

@@ -1,0 +1,58 @@
+"""Bodies and records that are too large for the node to parse itself."""
+
+import pytest
+
+from tests.api.harness import JOBS
+from tests.api.resources.plans import API, job, send
+from tocsin.api.http.workers import MAX_BATCH_ITEM
+from tocsin.store.port.documents import EncodedJson
+
+LARGE = {"target": {"url": "https://example.com/", "body": "x" * 250_000}}
+
+
+@pytest.mark.parametrize(("method", "status"), [("POST", 201), ("PUT", 200)])
+async def test_a_large_batch_is_parsed_by_a_worker(api, monkeypatch, method, status):
+    monkeypatch.setattr("tocsin.api.http.workers.parse_json", None)
+    jobs = [job(f"a{number}", **LARGE) for number in range(5)]
+    huge = job("huge", description="x" * MAX_BATCH_ITEM)
+    refused = await api.problems(method, f"{JOBS}:batch", json={"jobs": [*jobs, huge]})
+    assert refused == [("jobs.5", "too_long")]
+    await api.ask(method, f"{JOBS}:batch", content=b"[" + b" " * 2_000_000, status=400)
+    await api.ask(method, f"{JOBS}:batch", json={"jobs": jobs}, status=status)
+    assert len((await api.get(JOBS))["items"]) == 5
+
+
+async def test_the_node_does_not_decode_the_record_of_a_large_file_set(api, monkeypatch):
+    monkeypatch.setattr(EncodedJson, "_value", None)
+    owns = {"owns": {"jobs": {f"job-{number}": "0" * 100 for number in range(10_000)}}}
+    url = f"{API}/owners/shop"
+    await api.ask("PUT", f"{url}?dry_run=true", json=owns, status=201)
+    await api.ask("PUT", url, json=owns, status=201)
+    await api.ask("PUT", url, json=owns, headers={"If-Match": '"7"'}, status=412)
+    assert (await api.get(url))["owns"] == owns["owns"]
+    await send(api.client, "apply", owner="other", jobs=[job("a")])
+    listed = (await api.get(f"{API}/owners"))["items"]
+    assert [(owner["name"], len(owner["owns"]["jobs"])) for owner in listed] == [
+        ("other", 1),
+        ("shop", 10_000),
+    ]
+    await api.ask("DELETE", url, status=204)
+    await api.ask("GET", url, status=404)
+
+
+async def test_a_large_job_is_not_cached(api):
+    soon = {"schedule": {"every": "1s"}}
+    small, large = await api.create(**soon), await api.create(**soon, **LARGE)
+    api.clock.now += 1_000
+    await api.get(f"{API}/timeline")
+    assert len(await api.run()) == 2
+    assert api.store._cache.peek(small["id"])
+    assert not api.store._cache.peek(large["id"])
+
+
+async def test_a_body_with_many_errors_gets_the_first_hundred(api):
+    unknown = {f"field{number}": 1 for number in range(5_000)}
+    for url in (JOBS, f"{API}/pools"):
+        refused = await api.problems("POST", url, json={"name": "a", "tags": 1, **unknown})
+        assert len(refused) == 100
+        assert ("field50", "unknown_field") in refused
