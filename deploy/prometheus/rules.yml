@@ -100,8 +100,9 @@ groups:
             At the limit new jobs are refused. Delete jobs, or raise TOCSIN_MAX_JOBS or
             TOCSIN_MAX_DEFINITION_BYTES.
 
+      # A heavy request that is refused affects only its sender.
       - alert: TocsinRefusesForCapacity
-        expr: sum by (namespace, service, limit) (increase(tocsin_capacity_rejections_total{job="tocsin"}[10m])) > 0
+        expr: sum by (namespace, service, limit) (increase(tocsin_capacity_rejections_total{job="tocsin",limit!~"memory|time"}[10m])) > 0
         labels:
           severity: critical
         annotations:

@@ -1,6 +1,6 @@
 """Limits on the nesting of JSON values, which recursive code and the encoder need."""
 
-from typing import Final
+from typing import Any, Final
 
 from tocsin.domain.errors import InvalidInput
 
@@ -15,16 +15,14 @@ def require_depth(value: object, limit: int, field: str) -> None:
 
 def nesting_depth(value: object, limit: int) -> int:
     """Return the nesting depth of a JSON value; counting stops once it exceeds ``limit``."""
-    if isinstance(value, dict):
-        inner = value.values()
-    elif isinstance(value, list):
-        inner = value  # type: ignore[assignment]  # both are iterables of Json
-    else:
-        return 0
-    if limit <= 0:
-        return 1
-    deepest = 0
-    for item in inner:
-        if isinstance(item, (dict, list)):
-            deepest = max(deepest, nesting_depth(item, limit - 1))
-    return deepest + 1
+    depth = 0
+    level: list[Any] = [value]
+    while depth <= limit and (level := [item for item in level if isinstance(item, (dict, list))]):
+        depth += 1
+        level = [
+            member
+            for item in level
+            if item
+            for member in (item.values() if isinstance(item, dict) else item)
+        ]
+    return depth
