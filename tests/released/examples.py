@@ -42,6 +42,7 @@ MINIMAL = {
     "runner": {},
     "secret": {"value": "a secret"},
     "silence": {},
+    "source": {"kind": "celery", "instance": "a", "entries": []},
 }
 """For each resource, a request that uses only what its first format has."""
 DAY_FIELDS = {

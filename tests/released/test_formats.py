@@ -49,6 +49,11 @@ async def save(api, resource, fields):
     return await api.client.put(f"/api/v1/{resource}s/new", json=body)
 
 
+def is_created(resource, response):
+    """A source responds alike to its first request and to later ones."""
+    return response.status_code == (200 if resource == "source" else 201)
+
+
 def rejected_fields(response):
     errors = response.json().get("errors", ())
     return [error["field"] for error in errors if error["code"] == "upgrade_in_progress"]
@@ -125,14 +130,14 @@ async def test_a_feature_is_rejected_only_beside_an_older_format(api, feature):
     response = await save(api, feature.resource, fields)
     assert rejected_fields(response) == []
     # This API has no external secret sources configured.
-    assert response.status_code == 201 or feature.selector == "source", response.text
+    assert is_created(feature.resource, response) or feature.selector == "source", response.text
 
 
 @pytest.mark.parametrize("resource", MINIMAL)
 async def test_default_values_need_no_newer_format(api, resource):
     await join(api, stated_format(resource, "", ""))
     response = await save(api, resource, {})
-    assert response.status_code == 201, response.text
+    assert is_created(resource, response), response.text
 
 
 @pytest.mark.parametrize("resource", ["job", "monitor", "silence"])

@@ -51,6 +51,7 @@ from tocsin.api.server.head_requests import HeadMiddleware
 from tocsin.api.server.preset_response import PresetResponseMiddleware
 from tocsin.api.server.request_log import RequestLogMiddleware
 from tocsin.api.site import demo, manual, openapi_page, single_file, status_page, ui
+from tocsin.api.sources import routes as sources
 from tocsin.api.stats import job_history, timeline
 from tocsin.api.system import cluster, doctor
 from tocsin.api.system import routes as system
@@ -97,6 +98,7 @@ RESOURCES = {
     crontabs: "runners",
     monitor_metrics: "monitors",
     monitors: "monitors",
+    sources: "monitors",
     self_registration: "monitors",
     healthchecks_api: "monitors",
     incidents: "alerts",

@@ -39,6 +39,7 @@ from tocsin.cli.pools import commands as pools
 from tocsin.cli.rehearse import command as rehearse
 from tocsin.cli.reliability import command as reliability
 from tocsin.cli.runners import commands as runners
+from tocsin.cli.sources import commands as sources
 from tocsin.standalone.runner.options import HELP as RUNNER_HELP
 
 EPILOG = (
@@ -108,6 +109,7 @@ app.command("version", rich_help_panel=_SERVER_PANEL)(version.version)
 for _name, _group in {
     "jobs": jobs.app,
     "monitors": monitors.app,
+    "sources": sources.app,
     "executions": executions.app,
     "runners": runners.app,
     "incidents": incidents.app,

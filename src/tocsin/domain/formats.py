@@ -100,6 +100,7 @@ FEATURES = [
     Feature(4, "runner", "allow_schedules", default=False),
     Feature(4, "rule", "when.kinds=component"),
     Feature(4, "silence", "when.kinds=component"),
+    Feature(5, "source"),
 ]
 """Everything added after format 1. An entry includes the fields that were released with it."""
 

@@ -23,6 +23,7 @@ from tocsin.services.hooks.problems import check_hooks
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
+from tocsin.services.sources.service import find_source_problems
 from tocsin.store.port import JobStore, Store
 
 _RETENTION_TASKS = {
@@ -47,6 +48,7 @@ def add_checks(
     """Give a watcher all checks, and have the node's heartbeats publish its own problems."""
     watcher.stored_checks += [
         partial(find_runner_problems, store),
+        partial(find_source_problems, store),
         CalendarCheck(store),
         partial(_check_limits, store, settings, LimitCache(store, now)),
         partial(check_stored_certificates, store, out.vault),

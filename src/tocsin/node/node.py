@@ -41,6 +41,7 @@ from tocsin.engine.clock import Clock, SharedClock
 from tocsin.engine.engine import Engine
 from tocsin.engine.loop import MaintenanceTask
 from tocsin.engine.maintenance.components import ComponentWatcher
+from tocsin.engine.maintenance.silent_sources import SilentSources
 from tocsin.node import databases
 from tocsin.node.components import add_checks
 from tocsin.node.demo import demo_jobs
@@ -161,6 +162,7 @@ class Node:
                 MaintenanceTask(name="resume", has_work=resumer.has_work, step=resumer.step),
                 *self._job_expiry_tasks(),
                 self.components.maintenance_task(),
+                SilentSources(store=store, clock=clock).maintenance_task(),
                 *self._out.maintenance_tasks(
                     lambda: self.engine.problems(),  # noqa: PLW0108  # not made yet
                     lambda: self._services,
@@ -290,6 +292,7 @@ class Node:
             max_batch=settings.max_batch,
             degraded_ratio=settings.degraded_ratio,
             retention=settings.retention,
+            monitor_retention=settings.monitor_retention,
             forget_keys=self._sign_in.clear_cache,
             channels=ChannelDependencies(
                 kinds=self._out.kinds,

@@ -5,7 +5,7 @@ from dataclasses import dataclass
 
 from tocsin.cluster.bus import Bus
 from tocsin.domain.access.keys import Rate
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.services.access.audit import AuditService
 from tocsin.services.access.cluster_members import MemberService
@@ -29,6 +29,7 @@ from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.service import HookService
 from tocsin.services.jobs.definitions import JobDefaults
+from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.trial_calls import RequestRenderer, TrialCaller, TrialService
 from tocsin.services.monitors.json_reports import ReportService
 from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
@@ -45,6 +46,8 @@ from tocsin.services.runners.takes_and_results import CommandRunService
 from tocsin.services.search.service import SearchService
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
+from tocsin.services.sources.inventory import MonitorLimits
+from tocsin.services.sources.service import SourceService
 from tocsin.services.stats.cluster import ClusterService
 from tocsin.services.stats.job_history import JobHistoryService
 from tocsin.services.stats.service import StatsService
@@ -81,6 +84,7 @@ class Services(ResourceServices):
     audit: AuditService
     reports: ReportService
     schedulers: RegistrationService
+    sources: SourceService
     incidents: IncidentService
     incident_retries: IncidentRetryService
     incident_timeline: IncidentTimelineService
@@ -127,6 +131,7 @@ def make_services(
     by_ping_key: PingKeyLookup,
     workers: WorkerPool,
     max_monitors: int = 100_000,
+    monitor_retention: Millis = 30 * DAY,
     rate: Rate | None = None,
     credentials: CredentialCatalog | None = None,
 ) -> Services:
@@ -216,6 +221,16 @@ def make_services(
         reports=ReportService(monitors=monitors, ingester=ingester, now=now, new_id=new_id),
         schedulers=RegistrationService(
             store=store, monitors=monitors, ingester=ingester, now=now, new_id=new_id
+        ),
+        sources=SourceService(
+            store=store,
+            now=now,
+            new_id=new_id,
+            limits=MonitorLimits(
+                max_monitors=max_monitors,
+                retention=monitor_retention,
+                namespaces=LimitCache(store, now),
+            ),
         ),
         pings=PingService(
             store=store,

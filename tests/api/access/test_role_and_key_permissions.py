@@ -113,6 +113,8 @@ NEEDS = {
     ("POST", "/api/v1/monitors/{ref}/resume"): "resume",
     ("POST", "/api/v1/monitors/{ref}/cancel"): "cancel",
     ("POST", "/api/v1/monitors/{ref}/reports"): "ping",
+    ("PUT", "/api/v1/sources/{name}"): "ping",
+    ("DELETE", "/api/v1/sources/{name}"): "define",
     **{
         (method, f"{prefix}/schedulers/{path}"): "ping"
         for prefix in ("", "/api/v1")

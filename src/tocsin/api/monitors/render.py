@@ -6,7 +6,7 @@ from typing import Any
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.due_times import report_deadline
-from tocsin.domain.monitors.model import Health, MonitorSpec
+from tocsin.domain.monitors.model import Health, MonitorSpec, SourceEntry
 from tocsin.domain.monitors.state import Report, Transition
 from tocsin.services.monitors.self_registration import RegisteredProgram, read_details, status_name
 from tocsin.store.port.monitors import HealthCount, MonitorWithState
@@ -27,6 +27,8 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         "name": monitor.name,
         **rendered,
         "slug": monitor.slug,
+        "source": monitor.source,
+        "entry": None if monitor.entry is None else _entry_json(monitor.entry),
         "status": "paused" if paused else "active",
         "health": health,
         "since": format_instant(
@@ -55,9 +57,20 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
     }
 
 
+def _entry_json(entry: SourceEntry) -> dict[str, Any]:
+    status = "removed" if entry.removed_at else "enabled" if entry.enabled else "disabled"
+    return {"key": entry.key, "status": status, "fields": entry.fields}
+
+
 def redacted_monitor_json(record: MonitorWithState, now: Millis) -> dict[str, Any]:
     """Render a monitor without its definition, errors or runs, for keys without read permission."""
-    blank = {**monitor_spec_to_json(MonitorSpec()), "slug": "", "error": None, "runs": []}
+    blank = {
+        **monitor_spec_to_json(MonitorSpec()),
+        "slug": "",
+        "entry": None,
+        "error": None,
+        "runs": [],
+    }
     return monitor_json(record, now, ping_base=None) | blank
 
 

@@ -24,6 +24,14 @@ IgnoredFields: TypeAlias = Annotated[
 ]
 
 
+class SourceEntryOut(TypedDict):
+    """The entry of a source that a monitor follows."""
+
+    key: str
+    status: Literal["enabled", "disabled", "removed"]
+    fields: Annotated[list[str], Field(description="What the source sets, and users cannot.")]
+
+
 class MonitorOut(TypedDict):
     """A monitor and its health."""
 
@@ -62,6 +70,8 @@ class MonitorOut(TypedDict):
     tags: list[str]
     metadata: dict[str, Any]
     slug: str
+    source: Annotated[str | None, Field(description="The source that maintains it.")]
+    entry: SourceEntryOut | None
     status: Literal["active", "paused"]
     health: Health
     since: Annotated[Instant, Field(description="When it entered this health.")]

@@ -47,6 +47,8 @@ READ_ONLY_FIELDS = {
         "deadline_at",
         "paused_until",
         "ignored_fields",
+        "source",
+        "entry",
         "last_report_at",
         "last_duration_ms",
         "runs",

@@ -141,6 +141,8 @@ def _add_success_rule_rows(table: DetailView, monitor: Item) -> None:
 
 
 def _add_contact_and_tag_rows(table: DetailView, monitor: Item) -> None:
+    if entry := monitor.get("entry"):
+        table.add("Source", f"{monitor['source']}: {single_line(entry['key'])} ({entry['status']})")
     for name, label in (("owner", "Owner"), ("mention", "Mention"), ("parent", "Parent")):
         if value := monitor.get(name):
             table.add(label, str(value))

@@ -95,6 +95,9 @@ RUNNER_FILE_REJECTED = _register("runner_file_rejected", "runner", critical=True
 RUNNER_CLONED = _register("runner_cloned", "runner", critical=True)
 RUNNER_CLOCK = _register("runner_clock", "runner", critical=False)
 JOB_RETIRED = _register("job_retired", "schedule", critical=False, after=MINUTE)
+SOURCE_OFFLINE = _register("source_offline", "source", critical=True, after=MINUTE)
+SOURCE_PROBLEM = _register("source_problem", "source", critical=False, after=MINUTE)
+ENTRIES_REMOVED = _register("entries_removed", "source", critical=False)
 
 LIMIT_NEAR = _register("limit_near", "limit", critical=False)
 CALENDAR_ENDING = _register("calendar_ending", "calendar", critical=False)

@@ -137,6 +137,28 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
         )
 
 
+class SourceEntry(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The entry of a source that a monitor follows."""
+
+    source: str
+    key: str
+    fields: tuple[str, ...]
+    """The fields of the definition that the source sets, and users cannot."""
+    tags: tuple[str, ...]
+    """The tags that the source sets. Users can add others."""
+    enabled: bool = True
+    removed_at: Millis | None = None
+    user_pause: Millis | None = None
+    """The end of a user's pause, which continues when an inactive entry becomes active."""
+    digest: str = ""
+    """The fingerprint of the entry as it was sent; empty unless all of it is in effect."""
+
+    @property
+    def is_active(self) -> bool:
+        """Whether the scheduler runs it. Otherwise its monitor is paused."""
+        return self.enabled and self.removed_at is None
+
+
 class Monitor(Value, frozen=True, kw_only=True):
     """A stored monitor: its definition, name and ping identifiers."""
 
@@ -151,6 +173,12 @@ class Monitor(Value, frozen=True, kw_only=True):
     scheduler_id: str | None = None
     """The id under which an external scheduler registered the monitor."""
     origin: MonitorOrigin = MonitorOrigin.PERSON
+    entry: SourceEntry | None = None
     version: int = 1
     created_at: Millis
     updated_at: Millis
+
+    @property
+    def source(self) -> str | None:
+        """The name of the source that maintains the monitor, if any."""
+        return None if self.entry is None else self.entry.source

@@ -179,6 +179,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """Set when a miss or an edit moves ``due_at`` on from a time that passed without a run."""
     counted_from: Millis | None = None
     """When the wait for a run last began anew without one, as at the end of a pause."""
+    held_since: Millis | None = None
+    """The value of ``since`` when the silence of its source made the monitor unknown."""
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""

@@ -12,6 +12,7 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import MonitorRecord, PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.sources.deadlines import hold_deadline
 
 MAX_CHILDREN = 1_000
 """How many of a monitor's children are searched for standbys."""
@@ -46,7 +47,7 @@ def _derive(
     monitor, state = parent.subject, parent.state
     assert isinstance(monitor, Monitor)  # noqa: S101  # it has fixed times
     assert state is not None  # noqa: S101
-    spec = monitor.spec
+    spec, source = monitor.spec, reader.find_source(monitor)
 
     def period(
         found: PeriodState, reason: Cause | Reason, check_at: Millis | None = None
@@ -56,7 +57,7 @@ def _derive(
     if record.results.get(time):
         return period(PeriodState.DONE, Cause.SUCCEEDED)
     deadlines = [
-        run_deadline(spec, run)
+        hold_deadline(source, run_deadline(spec, run), reader.now)
         for run in state.runs
         if not run.expired and (period_of_run(spec, run.last_start) or 0) <= time
     ]
@@ -70,7 +71,7 @@ def _derive(
         return period(PeriodState.DROPPED, Cause.BEFORE_CREATION)
     if time < record.complete_since:
         return period(PeriodState.UNKNOWN, Cause.HISTORY_EXPIRED)
-    deadline = miss_deadline(spec, time, reader.list_outages())
+    deadline = hold_deadline(source, miss_deadline(spec, time, reader.list_outages()), reader.now)
     if deadline > reader.now or not reader.deadlines_apply():
         return period(PeriodState.IN_PROGRESS, Cause.EXPECTED, deadline)
     return period(PeriodState.OPEN, Cause.MISSED)

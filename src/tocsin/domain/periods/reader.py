@@ -8,9 +8,11 @@ from tocsin.domain.dependencies.pairing import LinkedParent
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.state import Period
+from tocsin.domain.sources.model import Source
 
 
 class KeyPage(NamedTuple):
@@ -82,6 +84,9 @@ class PeriodReader(Protocol):
 
     def list_outages(self) -> Sequence[Outage]:
         """Return Tocsin's recent outages."""
+
+    def find_source(self, monitor: Monitor) -> Source | None:
+        """Return the source that may hold a monitor's deadlines."""
 
     def deadlines_apply(self) -> bool:
         """Return false while results may arrive that an outage of Tocsin has delayed."""

@@ -21,9 +21,15 @@ class DocumentKind(StrEnum):
     POOL = "pool"
     ENROLMENT_TOKEN = "enrolment_token"  # noqa: S105  # its name
     LIMIT = "limit"
+    SOURCE = "source"
 
 
-_RECORDS = (DocumentKind.OWNER, DocumentKind.ENROLMENT_TOKEN, DocumentKind.LIMIT)
+_RECORDS = (
+    DocumentKind.OWNER,
+    DocumentKind.ENROLMENT_TOKEN,
+    DocumentKind.LIMIT,
+    DocumentKind.SOURCE,
+)
 """The documents that Tocsin keeps for itself, or for the whole installation."""
 
 CONFIGURATION_KINDS: Final = tuple(one for one in DocumentKind if one not in _RECORDS)

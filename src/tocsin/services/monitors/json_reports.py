@@ -130,7 +130,11 @@ class ReportService(ScopedService):
     def find_ignored_fields(self, record: MonitorWithState, data: Mapping[Any, Any]) -> list[str]:
         """Return the fields of a recorded report's definition that a user's edit overrides."""
         definition = data.get("monitor")
-        if not definition or record.monitor.origin is not MonitorOrigin.PERSON:
+        if (
+            not definition
+            or record.monitor.origin is not MonitorOrigin.PERSON
+            or record.monitor.entry
+        ):
             return []
         differing = find_differing_fields(record.monitor, definition, self._now())
         return [f"monitor.{name}" for name in differing]

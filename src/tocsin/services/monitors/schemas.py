@@ -286,6 +286,8 @@ READ_ONLY: Final = frozenset(
         "failures_in_a_row",
         "paused_until",
         "ignored_fields",
+        "source",
+        "entry",
     }
 )
 """Monitor fields that only responses may contain."""

@@ -13,7 +13,7 @@ from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.dependencies.graph import affects_children
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound, StoreCorrupt
 from tocsin.domain.formats import Feature, added_features
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health, Monitor, MonitorOrigin
 from tocsin.domain.monitors.pauses_and_edits import (
@@ -25,6 +25,7 @@ from tocsin.domain.monitors.pauses_and_edits import (
 )
 from tocsin.domain.monitors.state import MonitorUpdate, Report, Transition
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.domain.sources.entries import set_user_pause
 from tocsin.services.calendars.lookup import load_calendars, with_calendar
 from tocsin.services.common.ids import parse_id_or_name
 from tocsin.services.common.if_match import VersionCondition, require_version
@@ -36,6 +37,7 @@ from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.jobs.indirect_changes import IndirectChanges
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
+from tocsin.services.monitors.source_fields import add_source_fields, require_source_fields
 from tocsin.store.port import (
     AuditStore,
     BackfillReader,
@@ -197,12 +199,7 @@ class MonitorService(AuditedService[_Store]):
             return await self._store_synced_definition(ref, data)
         except Conflict:
             creator = (await self.get(ref)).state.defined_by
-            statuses = {
-                key.status(self._now())
-                for key in await self._store.list_keys()
-                if key.name == creator and key.grant.allows_namespace(self._scope.namespace)
-            }
-            if not statuses or KeyStatus.ACTIVE in statuses:
+            if not await is_key_retired(self._store, self._scope.namespace, creator, self._now()):
                 raise
         return await self._store_synced_definition(ref, data, replaces=creator)
 
@@ -241,7 +238,10 @@ class MonitorService(AuditedService[_Store]):
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             monitor = current.monitor
             before = {"name": monitor.name, **monitor_spec_to_json(monitor.spec)}
-            return self._plan_replacement(apply_patch(before, patch), calendars, current, now)
+            # Explicit nulls, or the source's values would take their place without an error.
+            own = () if monitor.entry is None else monitor.entry.fields
+            patched = dict.fromkeys(own) | apply_patch(before, patch)
+            return self._plan_replacement(patched, calendars, current, now)
 
         return await self._apply_change(ref, decide, "monitor.update", match)
 
@@ -252,6 +252,8 @@ class MonitorService(AuditedService[_Store]):
 
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             state = current.state
+            if inactive := set_user_pause(current.monitor, until or MAX_INSTANT):
+                return inactive, MonitorUpdate(state=state)
             if state.health is Health.PAUSED and state.wait_until == until:
                 unchanged = current.monitor, MonitorUpdate(state=state)
                 return None if self._scope.note is None else unchanged
@@ -272,6 +274,10 @@ class MonitorService(AuditedService[_Store]):
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             if current.state.health is not Health.PAUSED:
                 return None
+            if inactive := set_user_pause(current.monitor, None):
+                if inactive == current.monitor:
+                    raise _entry_error(inactive, "is paused, because its entry is not enabled in")
+                return inactive, MonitorUpdate(state=current.state)
             return current.monitor, resume(current.monitor, current.state, now)
 
         return await self._apply_change(ref, decide, "monitor.resume")
@@ -295,10 +301,12 @@ class MonitorService(AuditedService[_Store]):
     async def delete(self, ref: str) -> None:
         """Delete a monitor and its history; raises ``NotFound`` if the monitor is unknown."""
         found = await self.get(ref)
+        if found.monitor.entry and found.monitor.entry.removed_at is None:
+            raise _entry_error(found.monitor, "would return, because it is an entry of")
         await ParentFinder(self._store, self._scope).require_no_children(found.monitor)
         now = self._now()
         entry = self._audit_entry(
-            "monitor.delete", found.monitor, masked_definition(_audit_fields(found)), None
+            "monitor.delete", found.monitor, masked_definition(audit_fields(found)), None
         )
         if not await self._store.delete_monitor(found.monitor.id, now=now, audit=[entry]):
             raise _monitor_not_found(ref)
@@ -317,6 +325,7 @@ class MonitorService(AuditedService[_Store]):
         now: Millis,
     ) -> tuple[Monitor, MonitorUpdate] | None:
         monitor = current.monitor
+        data = add_source_fields(monitor, data)
         definition = read_monitor(data, now=now, previous=monitor.spec.schedule, own_id=monitor.id)
         spec = definition.spec
         self._scope.require_tag(spec.tags)
@@ -330,6 +339,7 @@ class MonitorService(AuditedService[_Store]):
             slug=definition.slug
             or (definition.name if monitor.slug == monitor.name else monitor.slug),
         )
+        require_source_fields(monitor, after)
         if after == monitor:
             return None
         after = replace(
@@ -367,7 +377,7 @@ class MonitorService(AuditedService[_Store]):
         state = replace(initial_state(monitor.spec, now), defined_by=creator)
         current = MonitorWithState(monitor=monitor, state=state)
         entry = self._audit_entry(
-            "monitor.create", monitor, None, masked_definition(_audit_fields(current))
+            "monitor.create", monitor, None, masked_definition(audit_fields(current))
         )
         await self._store.add_monitor(current, limit=self._max_monitors, audit=[entry])
         return current
@@ -426,8 +436,8 @@ class MonitorService(AuditedService[_Store]):
                 unreviewed.append((before.monitor, monitor))  # The review cannot run in here.
                 return None
             diff = masked_diff(
-                _audit_fields(before),
-                _audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
+                audit_fields(before),
+                audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
             )
             return MonitorEdit(
                 monitor=monitor,
@@ -471,13 +481,30 @@ class MonitorService(AuditedService[_Store]):
         )
 
 
+async def is_key_retired(store: KeyReader, namespace: str, name: str | None, now: Millis) -> bool:
+    """Whether a namespace has keys of this name, and all of them are revoked or expired."""
+    statuses = {
+        key.status(now)
+        for key in await store.list_keys()
+        if key.name == name and key.grant.allows_namespace(namespace)
+    }
+    return bool(statuses) and KeyStatus.ACTIVE not in statuses
+
+
+def _entry_error(monitor: Monitor, cause: str) -> Conflict:
+    return Conflict(
+        f"{monitor.name} {cause} the source {monitor.source}; change that in the scheduler",
+        code="conflict",
+    )
+
+
 def _added_features(before: Monitor, after: Monitor) -> list[Feature]:
     return added_features(
         "monitor", monitor_spec_to_json(after.spec), monitor_spec_to_json(before.spec)
     )
 
 
-def _audit_fields(current: MonitorWithState) -> dict[str, Any]:
+def audit_fields(current: MonitorWithState) -> dict[str, Any]:
     """Return a monitor's fields for the audit log, without the secret ping id."""
     monitor = current.monitor
     paused = current.state.health is Health.PAUSED

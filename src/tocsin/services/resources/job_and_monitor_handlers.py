@@ -24,6 +24,7 @@ from tocsin.domain.resources.references import (
 )
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.redaction import MASK
+from tocsin.domain.sources.names import source_tag
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs import schemas as job_schemas
@@ -32,6 +33,7 @@ from tocsin.services.jobs.service import JobService, job_fields
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
 from tocsin.services.monitors import schemas as monitor_schemas
 from tocsin.services.monitors.service import MonitorService
+from tocsin.services.monitors.source_fields import user_fields
 from tocsin.services.resources.steps import (
     Handler,
     Resource,
@@ -294,12 +296,23 @@ class MonitorHandler(Handler[MonitorWithState]):
 
     @override
     def export(self, stored: MonitorWithState) -> dict[str, Any]:
-        fields = monitor_spec_to_json(stored.monitor.spec) | {"slug": stored.monitor.slug}
+        monitor = stored.monitor
+        if monitor.entry is not None:
+            # With its tag, a source adopts the monitor on another server.
+            fields = user_fields(monitor)
+            return fields | {"tags": [source_tag(monitor.entry.source), *fields.get("tags", ())]}
+        fields = monitor_spec_to_json(monitor.spec) | {"slug": monitor.slug}
         return _exported(fields, paused=stored.state.health is Health.PAUSED)
 
     @override
     def left_out(self, stored: MonitorWithState, now: int) -> str | None:
+        if (entry := stored.monitor.entry) is not None:
+            return None if entry.removed_at is None and user_fields(stored.monitor) else ""
         return _has_passed(stored.monitor.spec.schedule, now)
+
+    @override
+    def can_prune(self, stored: MonitorWithState) -> bool:
+        return stored.monitor.entry is None
 
     @override
     def compared(self, stored: MonitorWithState) -> dict[str, Any]:

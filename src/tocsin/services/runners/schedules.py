@@ -1,6 +1,6 @@
 """The jobs that runners maintain from the schedules in their files."""
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from itertools import chain
@@ -21,6 +21,7 @@ from tocsin.domain.errors import (
 from tocsin.domain.formats import FILE_PAUSE, RETIREMENT
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.runners.model import Runner
+from tocsin.services.common.inventories import compare_inventory
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.jobs.dependencies import parents_first
@@ -102,9 +103,9 @@ class ScheduleService:
         report, changed = await self._compare(runner, schedules)
         if retire and runner.allow_schedules:
             names = {managed_job_name(runner.name, command) for command in schedules}
-            for view in await _list_jobs(jobs, runner):
+            for view in await _list_jobs(jobs, runner, besides=names):
                 job = view.job
-                if job.name in names or job.status is JobStatus.RETIRED or report.pending:
+                if job.status is JobStatus.RETIRED or report.pending:
                     continue
                 try:
                     await self._retire(jobs, job.id, may_delete=may_delete)
@@ -195,13 +196,15 @@ def _runner_scope(runner: Runner, address: str | None) -> CallerScope:
     return CallerScope(namespace=runner.namespace, actor=actor, address=address)
 
 
-async def _list_jobs(jobs: JobService, runner: Runner) -> list[JobView]:
-    """List the jobs that a runner maintains, which are adjacent in the index of names."""
-    prefix = managed_job_name(runner.name, "")
-    found: list[JobView] = []
-    page = await jobs.page(JobQuery(cursor=(prefix, _LOWEST_ID)))
-    while True:
-        found += [view for view in page.items if view.job.spec.managed_by == runner.name]
-        if page.next is None or not page.items[-1].job.name.startswith(prefix):
-            return found
-        page = await jobs.page(JobQuery(cursor=page.next))
+async def _list_jobs(
+    jobs: JobService, runner: Runner, *, besides: Collection[str] = ()
+) -> list[JobView]:
+    """List the jobs that a runner maintains, except for those with the given names."""
+    compared = await compare_inventory(
+        besides,
+        lambda cursor: jobs.page(JobQuery(cursor=cursor)),
+        (managed_job_name(runner.name, ""), _LOWEST_ID),
+        name_of=lambda view: view.job.name,
+        is_own=lambda view: view.job.spec.managed_by == runner.name,
+    )
+    return compared.unlisted

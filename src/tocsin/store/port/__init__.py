@@ -64,6 +64,7 @@ from tocsin.store.port.reliability import ReliabilityStore
 from tocsin.store.port.runners import RunnerDeletionStore, RunnerReader, RunnerStore
 from tocsin.store.port.search import SearchStore
 from tocsin.store.port.secrets import SecretStore, StoredSecret
+from tocsin.store.port.sources import SourceStore
 
 __all__ = [
     "AccessStore",
@@ -125,6 +126,7 @@ __all__ = [
     "ScheduledJobList",
     "SearchStore",
     "SecretStore",
+    "SourceStore",
     "Stats",
     "StorageLimits",
     "StorageUsage",
@@ -145,6 +147,7 @@ class Store(
     DependencyStore,
     NodeStore,
     MonitorStore,
+    SourceStore,
     AlertStore,
     ComponentStore,
     OutboxStore,

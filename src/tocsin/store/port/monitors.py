@@ -190,7 +190,8 @@ class MonitorStore(MonitorDefinitionStore, Protocol):
         """Check the monitors whose deadline has passed, earliest first.
 
         Returns the number processed and when the next check is due (``now`` if ``limit`` was
-        reached). Monitors locked by another node are skipped.
+        reached). Monitors locked by another node are skipped. The monitor of a source is checked
+        only as far as ``domain.sources.deadlines`` allows.
         """
 
     async def next_monitor_check(self) -> Millis | None:

@@ -34,6 +34,7 @@ from tocsin.store.sql.resources.documents import SqlDocuments
 from tocsin.store.sql.runners.store import SqlRunners
 from tocsin.store.sql.search.store import SqlSearch
 from tocsin.store.sql.secrets.store import SqlSecrets
+from tocsin.store.sql.sources.store import SqlSources
 
 T = TypeVar("T")
 
@@ -56,6 +57,7 @@ class SqlStore(
     SqlDeferred,
     SqlNodes,
     SqlMonitors,
+    SqlSources,
     SqlAlerts,
     SqlComponents,
     SqlOutbox,

@@ -28,8 +28,8 @@ from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import revise_waiting_executions
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.jobs.tables import jobs, timers
+from tocsin.store.sql.monitors.changes import save_monitor_updates
 from tocsin.store.sql.monitors.rows import try_decode_monitor
-from tocsin.store.sql.monitors.store import save_monitor_updates
 from tocsin.store.sql.monitors.tables import monitors, watches
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.resources.users import (
@@ -144,7 +144,7 @@ def _update_monitors(
         if one.state.alerting:
             request_subject_review(tx, monitor.id)
     if steps:
-        rows = [{"key": one.id, "spec": monitor_spec_text(one.spec)} for one, _, _ in steps]
+        rows = [{"key": one.id, "spec": monitor_spec_text(one)} for one, _, _ in steps]
         tx.conn.execute(_UPDATE_MONITOR, rows)
         save_monitor_updates(tx, steps, now)
     return steps

@@ -26,8 +26,12 @@ def write_monitor(conn: Connection, monitor: Monitor, *, new: bool) -> None:
         raise _conflict_error(conn, monitor) from error
     if not new:
         conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor.id))
-    tags = [{"tag": sanitize_text(tag), "monitor_id": monitor.id} for tag in monitor.spec.tags]
-    insert_new_rows(conn, monitor_tags, tags)
+    insert_new_rows(conn, monitor_tags, tag_rows(monitor))
+
+
+def tag_rows(monitor: Monitor) -> list[dict[str, str]]:
+    """Encode a monitor's rows of ``monitor_tags``."""
+    return [{"tag": sanitize_text(tag), "monitor_id": monitor.id} for tag in monitor.spec.tags]
 
 
 def _conflict_error(conn: Connection, monitor: Monitor) -> InvalidInput:

@@ -23,7 +23,7 @@ from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_text
-from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec
+from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec, SourceEntry
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Transition
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.alerts import Delivery
@@ -157,18 +157,20 @@ def monitor_row(monitor: Monitor) -> dict[str, Any]:
         "search": fold_case(
             "\n".join((monitor.name, spec.title, spec.description, spec.owner or ""))
         ),
-        "spec": monitor_spec_text(spec),
+        "spec": monitor_spec_text(monitor),
     }
 
 
 def monitor_from_row(row: Any) -> Monitor:
     """Decode a ``monitors`` row; raises ``StoreCorrupt`` for bad data or an unknown time zone."""
     try:
+        spec, entry = _decode_spec(row.spec)
         return Monitor(
             id=row.id,
             namespace=row.namespace,
             name=row.name,
-            spec=_decode_spec(row.spec),
+            spec=spec,
+            entry=entry,
             ping_id=row.ping_id,
             slug=row.slug,
             scheduler_id=row.scheduler_id,
@@ -206,9 +208,10 @@ def parse_monitor_retention(text: str) -> Millis | None:
 
 
 @lru_cache(maxsize=10_000)
-def _decode_spec(text: str) -> MonitorSpec:
+def _decode_spec(text: str) -> tuple[MonitorSpec, SourceEntry | None]:
     """Decode a monitor definition, cached across reports and identical monitors."""
-    spec = monitor_spec_from_json(load_json(text))
+    data = load_json(text)
+    spec = monitor_spec_from_json(data)
     if spec.schedule is not None:
         zone_offsets(spec.schedule.timezone)
-    return spec
+    return spec, msgspec.convert(data["entry"], SourceEntry) if "entry" in data else None

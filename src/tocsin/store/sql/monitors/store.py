@@ -1,19 +1,17 @@
 """Monitor definitions, report ingestion and deadline checks."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import replace
 from typing import Any
 
-from sqlalchemy import Connection, Executable, bindparam, delete, func, select, text, update
+from sqlalchemy import Connection, Executable, bindparam, delete, func, select, text
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Report
+from tocsin.domain.sources.deadlines import check_released_deadlines
 from tocsin.store.port.monitors import (
     LAST_AVAILABLE_AT,
     DeadlineChecker,
@@ -24,14 +22,7 @@ from tocsin.store.port.monitors import (
     require_monitor_capacity,
 )
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.alerts.signals import (
-    add_signals,
-    find_alerting_subjects,
-    request_full_sweep,
-    request_subject_review,
-)
 from tocsin.store.sql.calendars.stale_copies import (
-    require_current_calendar,
     require_current_calendars,
 )
 from tocsin.store.sql.common.base import (
@@ -46,15 +37,23 @@ from tocsin.store.sql.common.metadata_keys import swap_metadata
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_monitor_change, note_report
+from tocsin.store.sql.monitors.changes import (
+    FIND_MONITORS,
+    LOCK_MONITORS,
+    UPDATE_STATE,
+    delete_locked_monitor,
+    edit_locked_monitor,
+    record_transitions,
+    save_monitor_updates,
+    state_row,
+)
 from tocsin.store.sql.monitors.definitions import write_monitor
 from tocsin.store.sql.monitors.listing import count_monitors, list_monitors
 from tocsin.store.sql.monitors.outages import outage_ended_since
 from tocsin.store.sql.monitors.reports import (
     add_reports,
-    add_transitions,
     delete_future_transitions,
     delete_history_before,
-    delete_monitor_history,
     has_report,
     list_reports,
     list_transitions,
@@ -69,18 +68,13 @@ from tocsin.store.sql.monitors.rows import (
 )
 from tocsin.store.sql.monitors.tables import (
     CHECK_SCHEDULED,
-    monitor_tags,
     monitors,
     outages,
     watches,
 )
-from tocsin.store.sql.reliability.uptime import archive_monitor
+from tocsin.store.sql.sources.rows import SourceLookup
 
 # Prebuilt: building these statements takes longer than running them.
-FIND_MONITORS = select(monitors, watches.c.reports, watches.c.data).join_from(
-    monitors, watches, watches.c.monitor_id == monitors.c.id
-)
-_LOCKED = FIND_MONITORS.with_for_update(of=watches)
 _DUE = (
     FIND_MONITORS.where(text(CHECK_SCHEDULED), watches.c.look_at <= bindparam("now"))
     .order_by(watches.c.look_at, watches.c.monitor_id)
@@ -88,7 +82,6 @@ _DUE = (
     .with_for_update(of=watches, skip_locked=True)
 )
 _NEXT = select(watches.c.look_at).where(text(CHECK_SCHEDULED)).order_by(watches.c.look_at).limit(1)
-_UPDATE_STATE = update(watches).where(watches.c.monitor_id == bindparam("key"))
 _OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(100)
 
 
@@ -113,7 +106,7 @@ class SqlMonitors(StoreBase, MonitorStore):
         write_monitor(conn, current.monitor, new=True)
         conn.execute(
             watches.insert(),
-            {"monitor_id": current.monitor.id, "reports": 0, **_state_row(current.state)},
+            {"monitor_id": current.monitor.id, "reports": 0, **state_row(current.state)},
         )
         write_audit(conn, self._statements, audit)
 
@@ -173,25 +166,8 @@ class SqlMonitors(StoreBase, MonitorStore):
     ) -> MonitorWithState | None:
         if not is_id(monitor_id):
             return None
-        row = tx.conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first()
-        if row is None:
-            return None
-        before = decode_monitor(row)
-        changed = change(before)
-        if changed is None:
-            return before
-        if changed.monitor != before.monitor:
-            require_current_calendar(
-                tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec
-            )
-            write_monitor(tx.conn, changed.monitor, new=False)
-        if not request_subject_review(tx, monitor_id) and changed.step.state.alerting:
-            # Another rule may apply now, or the deadline after a manual close may have moved.
-            request_full_sweep(tx, changed.monitor.updated_at)
-        save_monitor_updates(tx, [(changed.monitor, before.state, changed.step)])
-        note_monitor_change(tx, before, changed.monitor, changed.step.state)
-        write_audit(tx.conn, self._statements, changed.audit)
-        return replace(before, monitor=changed.monitor, state=changed.step.state)
+        row = tx.conn.execute(LOCK_MONITORS.where(monitors.c.id == monitor_id)).first()
+        return None if row is None else edit_locked_monitor(tx, row, change)
 
     @override
     @write_transaction
@@ -207,19 +183,9 @@ class SqlMonitors(StoreBase, MonitorStore):
         if not is_id(monitor_id):
             return False
         # Lock `watches` first, like all other writers.
-        if (row := conn.execute(_LOCKED.where(monitors.c.id == monitor_id)).first()) is None:
+        if (row := conn.execute(LOCK_MONITORS.where(monitors.c.id == monitor_id)).first()) is None:
             return False
-        tx.dependency_work(now).deleted[monitor_id] = row.name
-        archive_monitor(conn, monitor_id, now)
-        conn.execute(delete(watches).where(watches.c.monitor_id == monitor_id))
-        conn.execute(delete(monitors).where(monitors.c.id == monitor_id))
-        conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor_id))
-        delete_monitor_history(conn, monitor_id)
-        if find_alerting_subjects(conn, [monitor_id]):
-            deleted = Signal(
-                kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now
-            )
-            add_signals(tx, [deleted])
+        delete_locked_monitor(tx, row, now)
         write_audit(conn, self._statements, audit)
         return True
 
@@ -275,10 +241,10 @@ class SqlMonitors(StoreBase, MonitorStore):
                 )
             else:
                 trim_history(conn, key, counts[key], total, None)
-                conn.execute(_UPDATE_STATE, {"key": key, "reports": total})
+                conn.execute(UPDATE_STATE, {"key": key, "reports": total})
         if rows:
             self._statements.update_monitor_states(conn, rows)
-        _record_transitions(tx, steps, reports[-1][1].at if reports else 0)
+        record_transitions(tx, steps, reports[-1][1].at if reports else 0)
         return results
 
     @override
@@ -289,13 +255,20 @@ class SqlMonitors(StoreBase, MonitorStore):
         rows = tx.conn.execute(_DUE, {"now": now, "limit": limit}).all()
         steps = []
         if rows:
-            downtime = load_outages(tx.conn)
+            downtime, sources = load_outages(tx.conn), SourceLookup(tx.conn)
             for row in rows:
                 current = try_decode_monitor(row)
                 if isinstance(current, StoreCorrupt):
-                    tx.conn.execute(_UPDATE_STATE, {"key": row.id, "look_at": now + MINUTE})
+                    tx.conn.execute(UPDATE_STATE, {"key": row.id, "look_at": now + MINUTE})
                     continue
-                step = check(current.monitor, current.state, now, downtime)
+                step = check_released_deadlines(
+                    check,
+                    sources.find(current.monitor),
+                    current.monitor,
+                    current.state,
+                    now=now,
+                    outages=downtime,
+                )
                 if current.state.health is Health.PAUSED:
                     note_monitor_change(tx, current, current.monitor, step.state)
                 steps.append((current.monitor, current.state, step))
@@ -322,7 +295,7 @@ class SqlMonitors(StoreBase, MonitorStore):
     ) -> str | None:
         if after is None:
             tx.conn.execute(delete(outages).where(outages.c.ended_at > now))
-        page = _LOCKED.order_by(monitors.c.id).limit(CHUNK)
+        page = LOCK_MONITORS.order_by(monitors.c.id).limit(CHUNK)
         if after is not None:
             page = page.where(monitors.c.id > after)
         rows = tx.conn.execute(page).all()
@@ -378,37 +351,6 @@ class SqlMonitors(StoreBase, MonitorStore):
 def _find_first_monitor(conn: Connection, *conditions: Any) -> MonitorWithState | None:
     row = conn.execute(FIND_MONITORS.where(*conditions).limit(1)).first()
     return None if row is None else decode_monitor(row)
-
-
-def save_monitor_updates(
-    tx: Transaction, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis = 0
-) -> None:
-    """Store each monitor's new state and health transitions, and queue the resulting alerts."""
-    rows = [
-        {"key": monitor.id, **_state_row(step.state)}
-        for monitor, before, step in steps
-        if step.state is not before
-    ]
-    if rows:
-        tx.conn.execute(_UPDATE_STATE, rows)
-    _record_transitions(tx, steps, now)
-
-
-def _record_transitions(
-    tx: Transaction, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis
-) -> None:
-    """Store monitors' health transitions, and queue the resulting alerts."""
-    add_transitions(tx.conn, [(of.id, one) for of, _, step in steps for one in step.transitions])
-    add_signals(tx, [one for _, _, step in steps for one in step.signals], now=now)
-
-
-def _state_row(state: MonitorState) -> dict[str, Any]:
-    return {
-        "health": state.health.value,
-        "due_at": state.due_at,
-        "look_at": state.check_at,
-        "data": MONITOR_STATE.dump(state),
-    }
 
 
 def load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:

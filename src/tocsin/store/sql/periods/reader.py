@@ -12,10 +12,12 @@ from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
 from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.domain.sources.model import Source
 from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.statements import Statements
@@ -33,6 +35,7 @@ from tocsin.store.sql.periods.runs import (
     load_newest_successes,
     load_runs,
 )
+from tocsin.store.sql.sources.rows import SourceLookup
 
 _BY_ID = select(executions).where(executions.c.id == bindparam("key"))
 
@@ -51,6 +54,7 @@ class SqlPeriodReader(PeriodReader):
         self.now = now
         self._conn = conn
         self._links = ParentLinks(conn, statements, cache)
+        self._sources = SourceLookup(conn)
         self._periods: dict[tuple[str, bool], dict[PeriodKey, Period]] = {}
         self._parents: dict[str, Sequence[LinkedParent]] = {}
         self._children: dict[tuple[str, int], Sequence[Job]] = {}
@@ -162,6 +166,10 @@ class SqlPeriodReader(PeriodReader):
     @override
     def list_outages(self) -> Sequence[Outage]:
         return self._outages
+
+    @override
+    def find_source(self, monitor: Monitor) -> Source | None:
+        return self._sources.find(monitor)
 
     @override
     def deadlines_apply(self) -> bool:

@@ -29,8 +29,8 @@ from tocsin.store.sql.jobs.tables import (
     job_capabilities,
     jobs,
 )
+from tocsin.store.sql.monitors.changes import FIND_MONITORS
 from tocsin.store.sql.monitors.rows import try_decode_monitor
-from tocsin.store.sql.monitors.store import FIND_MONITORS
 from tocsin.store.sql.monitors.tables import monitors
 
 _HAS_UNFINISHED_RUN = exists().where(executions.c.job_id == jobs.c.id, text(LIVE))

@@ -1,0 +1,58 @@
+"""Response schemas for sources."""
+
+from typing import Annotated
+
+from pydantic import Field
+from typing_extensions import TypedDict
+
+from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.domain.sources.model import SourceStatus
+
+
+class EntryWarningOut(TypedDict):
+    """Why a part of an entry has no effect."""
+
+    key: str
+    message: str
+
+
+class _SourceSummary(TypedDict):
+    name: str
+    kind: str
+    status: SourceStatus
+    cursor: Annotated[str | None, Field(description="What the adapter last stored.")]
+    warnings: Annotated[list[EntryWarningOut], Field(description="The first 20.")]
+
+
+class SourceOut(_SourceSummary):
+    """Another scheduler, whose entries have monitors."""
+
+    tag: Annotated[str, Field(description="The tag of its monitors.")]
+    owner: Annotated[str, Field(description="The name of the key that may update it.")]
+    interval: str
+    entries: Annotated[int, Field(description="The size of its last inventory.")]
+    instances: Annotated[list[str], Field(description="Those in contact; the last one leads.")]
+    last_seen_at: Instant
+    created_at: Instant
+
+
+SourcePage = page_schema("SourcePage", SourceOut, "All sources.")
+
+
+class InventoryChangesOut(TypedDict):
+    """How many monitors an inventory has changed."""
+
+    created: int
+    updated: int
+    removed: int
+
+
+class SourceContactOut(_SourceSummary):
+    """The response to an instance of a source."""
+
+    leading: Annotated[bool, Field(description="Whether this instance's inventory counts.")]
+    entries_needed: Annotated[bool, Field(description="Whether to send the entries now.")]
+    monitors: Annotated[
+        dict[str, str], Field(description="The monitor's name for each key that was sent.")
+    ]
+    changes: InventoryChangesOut

@@ -1,0 +1,1 @@
+"""Sources: other schedulers, whose entries Tocsin follows with monitors."""

@@ -1,0 +1,70 @@
+"""What a request from one of its instances changes in a source."""
+
+from msgspec.structs import replace
+
+from tocsin.domain.instant import HOUR, Millis
+from tocsin.domain.sources.model import RELEASE_AFTER, SILENT_AFTER, Instance, Inventory, Source
+
+FORGET_AFTER: Millis = HOUR
+"""An instance that was silent for longer, while others were not, counts as new if it returns."""
+
+MAX_INSTANCES = 200
+
+
+def record_contact(source: Source, instance_id: str, now: Millis) -> Source:
+    """Record that an instance is live."""
+    last = source.seen_at
+    known = {
+        instance.id: replace(instance, seen_at=min(instance.seen_at, now))
+        for instance in source.instances
+        if last - instance.seen_at <= FORGET_AFTER
+    }
+    # After an outage, instances return in any order. An old one must not lead in between.
+    for instance in () if source.live_instances(now) else source.live_instances(last):
+        if not instance.is_presumed:
+            known[instance.id] = replace(instance, seen_at=now, is_presumed=True)
+    known[instance_id] = Instance(id=instance_id, seen_at=now)
+    if len(known) > MAX_INSTANCES:
+        del known[min(known.values(), key=lambda instance: instance.seen_at).id]
+    return replace(source, instances=tuple(known.values()))
+
+
+def is_leading(source: Source, instance_id: str, now: Millis) -> bool:
+    """Whether an instance is the newest live one, whose inventory counts."""
+    return [instance.id for instance in source.live_instances(now)[-1:]] == [instance_id]
+
+
+def has_inventory(source: Source, digest: str | None) -> bool:
+    """Whether the monitors match the entries that have this digest."""
+    return digest is not None and source.inventory is not None and source.inventory.digest == digest
+
+
+def needs_entries(source: Source, digest: str | None, now: Millis) -> bool:
+    """Whether the leading instance must send its entries."""
+    review_at = None if source.inventory is None else source.inventory.review_at
+    return not has_inventory(source, digest) or (review_at is not None and review_at <= now)
+
+
+def begin_inventory(source: Source) -> Source:
+    """Record that monitors are about to change, so that no digest describes them."""
+    inventory = source.inventory and replace(source.inventory, digest=None)
+    return replace(source, revision=source.revision + 1, inventory=inventory)
+
+
+def end_inventory(source: Source, inventory: Inventory, now: Millis) -> Source:
+    """Record that the monitors match the leading instance's entries."""
+    return confirm(replace(source, inventory=inventory), now)
+
+
+def confirm(source: Source, now: Millis) -> Source:
+    """Release the deadlines up to now, or shortly afterwards if the source was silent."""
+    was_silent = now - (source.confirmed_at or now) > SILENT_AFTER * source.interval
+    until, returned_at = min(source.deadlines_until, now), source.returned_at
+    if returned_at is not None and not 0 <= now - returned_at < RELEASE_AFTER * source.interval:
+        # Repeated silences must not hold a deadline for ever.
+        until, returned_at = min(returned_at, now), None
+    if returned_at is None and was_silent:
+        returned_at = now
+    elif returned_at is None:
+        until = now
+    return replace(source, confirmed_at=now, returned_at=returned_at, deadlines_until=until)

@@ -1,0 +1,111 @@
+"""A source, and its timers, which are multiples of the interval at which it sends."""
+
+from enum import StrEnum
+
+from tocsin.domain.instant import SECOND, Millis
+from tocsin.domain.value import Value
+
+DEFAULT_INTERVAL: Millis = 15 * SECOND
+
+SILENT_AFTER = 3
+OFFLINE_AFTER = 12
+"""Intervals without contact."""
+
+RELEASE_AFTER = 4
+"""Intervals in which a scheduler that has returned can start its overdue runs."""
+
+MAX_WARNINGS = 20
+
+
+class SourceStatus(StrEnum):
+    """Whether a source is in contact."""
+
+    NEW = "new"
+    """No inventory is stored yet."""
+    ONLINE = "online"
+    SILENT = "silent"
+    OFFLINE = "offline"
+
+
+class Instance(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """A process that sends a source's inventory."""
+
+    id: str
+    seen_at: Millis
+    is_presumed: bool = False
+    """Whether ``seen_at`` is only when another instance ended a silence of all of them."""
+
+
+class EntryWarning(Value, frozen=True, kw_only=True):
+    """Why a part of an entry has no effect."""
+
+    key: str
+    message: str
+
+
+class Removal(Value, frozen=True, kw_only=True):
+    """The entries that one inventory no longer had."""
+
+    at: Millis
+    count: int
+    keys: tuple[str, ...]
+    """The first few."""
+
+
+class Inventory(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """The outcome of the last complete list of entries. The entries are stored as monitors."""
+
+    size: int
+    digest: str | None = None
+    warnings: tuple[EntryWarning, ...] = ()
+    removals: tuple[Removal, ...] = ()
+    review_at: Millis | None = None
+    """When the entries are needed even if unchanged: to retry a warning, or for retention."""
+
+
+class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """Another scheduler, which sends the list of its entries."""
+
+    namespace: str
+    name: str
+    kind: str
+    owner: str
+    """The name of the key that created it."""
+    created_at: Millis
+    interval: Millis = DEFAULT_INTERVAL
+    instances: tuple[Instance, ...] = ()
+    """In the order of their first contact."""
+    inventory: Inventory | None = None
+    revision: int = 0
+    """Counts the inventories that were begun, so that a newer one stops the previous one."""
+    cursor: str | None = None
+    confirmed_at: Millis | None = None
+    """When the leading instance last confirmed that the monitors match its entries."""
+    returned_at: Millis | None = None
+    """The end of a silence whose deadlines are still held."""
+    deadlines_until: Millis = 0
+    """The deadlines of its monitors apply up to here. Later ones are held."""
+    shows_unknown: bool = False
+    """Whether its monitors were marked unknown, and have to be restored when it returns."""
+
+    @property
+    def seen_at(self) -> Millis:
+        """The last contact of any instance."""
+        return max((instance.seen_at for instance in self.instances), default=self.created_at)
+
+    def live_instances(self, now: Millis) -> list[Instance]:
+        """Return the instances that are in contact; the last one leads."""
+        since = now - SILENT_AFTER * self.interval
+        return [instance for instance in self.instances if instance.seen_at >= since]
+
+    def status(self, now: Millis) -> SourceStatus:
+        """Return the status. A source that never completes its inventory also goes offline."""
+        if now - (self.confirmed_at or self.created_at) > OFFLINE_AFTER * self.interval:
+            return SourceStatus.OFFLINE
+        if self.confirmed_at is None:
+            return SourceStatus.NEW
+        return SourceStatus.ONLINE if self.live_instances(now) else SourceStatus.SILENT
+
+    def is_silent(self, now: Millis) -> bool:
+        """Whether it is silent or offline."""
+        return self.status(now) in {SourceStatus.SILENT, SourceStatus.OFFLINE}

@@ -1,0 +1,94 @@
+"""The definition of an entry's monitor: the source's fields, and the rest as users have set it."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from hashlib import blake2b
+from typing import Any
+
+from msgspec.structs import replace
+
+from tocsin.domain.calendars.binding import bind_calendar
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.codec import json_text
+from tocsin.domain.monitors.model import Monitor, MonitorSpec, SourceEntry
+from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.domain.sources.names import monitor_name, source_tag
+from tocsin.services.monitors.definitions import read_monitor
+from tocsin.services.monitors.source_fields import default_title, user_fields
+from tocsin.services.sources.schemas import EntryIn
+
+_ENTRY_FIELDS = frozenset(EntryIn.__annotations__)
+_RESERVED = ("name", "slug", "ping_id")
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class EntryDefinition:
+    """What an entry makes of its monitor."""
+
+    spec: MonitorSpec
+    entry: SourceEntry
+    warnings: list[str]
+
+
+def entry_digest(sent: EntryIn) -> str:
+    """Return a fingerprint, with which an unchanged entry needs no validation."""
+    return blake2b(json_text(sent).encode(), digest_size=8).hexdigest()
+
+
+def read_entry(
+    source: str,
+    sent: EntryIn,
+    before: Monitor | None,
+    calendars: Mapping[str, OpenDays],
+    now: Millis,
+) -> EntryDefinition:
+    """Build the definition of an entry's monitor. Invalid fields are dropped with a warning."""
+    key, tag = sent["key"], source_tag(source)
+    own: dict[str, Any] = {
+        name: value
+        for name, value in sent.items()
+        if name not in _ENTRY_FIELDS and value is not None
+    }
+    warnings = [problem] if (problem := sent.get("problem")) else []
+    warnings += [f"{name} cannot be set" for name in _RESERVED if own.pop(name, None) is not None]
+    kept = {} if before is None else user_fields(before)
+    kept.pop("schedule", None)
+    user_tags = [each for each in kept.pop("tags", ()) if each != tag]
+    kept = {"title": default_title(key)} | kept
+    spec = None
+    while spec is None:
+        data = kept | own | {"name": monitor_name(source, key)}
+        if isinstance(tags := own.get("tags", []), list):
+            data["tags"] = [tag, *tags, *(each for each in user_tags if each not in tags)]
+        try:
+            spec = _read_spec(data, before, calendars, now)
+        except InvalidInput as error:
+            warnings += [f"{each.field} {each.message}" for each in error.problems]
+            rejected = {each.field.partition(".")[0] for each in error.problems}
+            # A user's field can be at fault only in combination with one of the source.
+            dropped = (own.keys() & rejected) or (own.keys() - {"schedule"})
+            if not dropped:
+                raise
+            own = {name: value for name, value in own.items() if name not in dropped}
+    entry = SourceEntry(
+        source=source,
+        key=key,
+        fields=tuple(sorted({"schedule", *own} - {"tags"})),
+        tags=tuple(dict.fromkeys([tag, *own.get("tags", ())])),
+        enabled=sent.get("enabled") is not False,
+        user_pause=None if before is None or before.entry is None else before.entry.user_pause,
+        digest="" if warnings else entry_digest(sent),
+    )
+    return EntryDefinition(spec=spec, entry=entry, warnings=warnings)
+
+
+def _read_spec(
+    data: Mapping[str, Any], before: Monitor | None, calendars: Mapping[str, OpenDays], now: Millis
+) -> MonitorSpec:
+    spec = read_monitor(
+        data, now=now, previous=None if before is None else before.spec.schedule
+    ).spec
+    if spec.schedule is not None and spec.schedule.lacks_calendar_days:
+        return replace(spec, schedule=bind_calendar(spec.schedule, calendars, now))
+    return spec

@@ -1,0 +1,115 @@
+"""Changes to monitors whose rows are locked."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any
+
+from sqlalchemy import bindparam, delete, select, update
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.signal import Signal, SignalKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
+from tocsin.store.port.monitors import (
+    MonitorEditor,
+    MonitorWithState,
+)
+from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.signals import (
+    add_signals,
+    find_alerting_subjects,
+    request_full_sweep,
+    request_subject_review,
+)
+from tocsin.store.sql.calendars.stale_copies import (
+    require_current_calendar,
+)
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.dependencies.work import note_monitor_change
+from tocsin.store.sql.monitors.definitions import write_monitor
+from tocsin.store.sql.monitors.reports import (
+    add_transitions,
+    delete_monitor_history,
+)
+from tocsin.store.sql.monitors.rows import (
+    MONITOR_STATE,
+    decode_monitor,
+)
+from tocsin.store.sql.monitors.tables import (
+    monitor_tags,
+    monitors,
+    watches,
+)
+from tocsin.store.sql.reliability.uptime import archive_monitor
+
+# Prebuilt: building these statements takes longer than running them.
+FIND_MONITORS = select(monitors, watches.c.reports, watches.c.data).join_from(
+    monitors, watches, watches.c.monitor_id == monitors.c.id
+)
+LOCK_MONITORS = FIND_MONITORS.with_for_update(of=watches)
+UPDATE_STATE = update(watches).where(watches.c.monitor_id == bindparam("key"))
+
+
+def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> MonitorWithState:
+    """Apply an edit to a row of ``LOCK_MONITORS``, and return the resulting monitor."""
+    before = decode_monitor(row)
+    changed = change(before)
+    if changed is None:
+        return before
+    if changed.monitor != before.monitor:
+        require_current_calendar(tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec)
+        write_monitor(tx.conn, changed.monitor, new=False)
+    if not request_subject_review(tx, row.id) and changed.step.state.alerting:
+        # Another rule may apply now, or the deadline after a manual close may have moved.
+        request_full_sweep(tx, changed.monitor.updated_at)
+    save_monitor_updates(tx, [(changed.monitor, before.state, changed.step)])
+    note_monitor_change(tx, before, changed.monitor, changed.step.state)
+    write_audit(tx.conn, tx.statements, changed.audit)
+    return replace(before, monitor=changed.monitor, state=changed.step.state)
+
+
+def delete_locked_monitor(tx: Transaction, row: Any, now: Millis) -> None:
+    """Delete a row of ``LOCK_MONITORS`` with its history, and end its alert."""
+    conn, monitor_id = tx.conn, row.id
+    tx.dependency_work(now).deleted[monitor_id] = row.name
+    archive_monitor(conn, monitor_id, now)
+    conn.execute(delete(watches).where(watches.c.monitor_id == monitor_id))
+    conn.execute(delete(monitors).where(monitors.c.id == monitor_id))
+    conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor_id))
+    delete_monitor_history(conn, monitor_id)
+    if find_alerting_subjects(conn, [monitor_id]):
+        deleted = Signal(kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now)
+        add_signals(tx, [deleted])
+
+
+def save_monitor_updates(
+    tx: Transaction, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis = 0
+) -> None:
+    """Store each monitor's new state and health transitions, and queue the resulting alerts."""
+    rows = [
+        {"key": monitor.id, **state_row(step.state)}
+        for monitor, before, step in steps
+        if step.state is not before
+    ]
+    if rows:
+        tx.conn.execute(UPDATE_STATE, rows)
+    record_transitions(tx, steps, now)
+
+
+def record_transitions(
+    tx: Transaction, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis
+) -> None:
+    """Store monitors' health transitions, and queue the resulting alerts."""
+    add_transitions(tx.conn, [(of.id, one) for of, _, step in steps for one in step.transitions])
+    add_signals(tx, [one for _, _, step in steps for one in step.signals], now=now)
+
+
+def state_row(state: MonitorState) -> dict[str, Any]:
+    """Encode the columns of ``watches`` that hold a state."""
+    return {
+        "health": state.health.value,
+        "due_at": state.due_at,
+        "look_at": state.check_at,
+        "data": MONITOR_STATE.dump(state),
+    }
