@@ -2518,6 +2518,48 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/sources": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List sources */
+        get: operations["listSources"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/sources/{name}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get a source */
+        get: operations["getSource"];
+        /**
+         * Send a source's inventory
+         * @description Each entry gets a monitor. While the entries are unchanged, send only their `digest`, at every `interval`.
+         */
+        put: operations["putSource"];
+        post?: never;
+        /**
+         * Delete a source with its monitors
+         * @description Stop its adapter first, or the next inventory creates them again.
+         */
+        delete: operations["deleteSource"];
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/stats": {
         parameters: {
             query?: never;
@@ -4787,6 +4829,41 @@ export interface components {
             labels: string[];
         };
         /**
+         * EntryIn
+         * @description One of a scheduler's jobs, with `schedule` and any other fields of a monitor.
+         *
+         *     `name`, `slug` and `ping_id` cannot be set. An invalid field is dropped with a warning.
+         */
+        EntryIn: {
+            /**
+             * Enabled
+             * @description `false` pauses its monitor.
+             */
+            enabled?: boolean | null;
+            /**
+             * Key
+             * @description Unique in the source.
+             */
+            key: string;
+            /**
+             * Problem
+             * @description Why the adapter could not translate the schedule.
+             */
+            problem?: string | null;
+        } & {
+            [key: string]: unknown;
+        };
+        /**
+         * EntryWarningOut
+         * @description Why a part of an entry has no effect.
+         */
+        EntryWarningOut: {
+            /** Key */
+            key: string;
+            /** Message */
+            message: string;
+        };
+        /**
          * ErrorKind
          * @description How an attempt failed.
          * @enum {string}
@@ -5680,6 +5757,18 @@ export interface components {
              * @description Whether some of the oldest may be missing.
              */
             truncated: boolean;
+        };
+        /**
+         * InventoryChangesOut
+         * @description How many monitors an inventory has changed.
+         */
+        InventoryChangesOut: {
+            /** Created */
+            created: number;
+            /** Removed */
+            removed: number;
+            /** Updated */
+            updated: number;
         };
         /**
          * JobBatchOut
@@ -7088,6 +7177,7 @@ export interface components {
             due_at: string | null;
             /** Early */
             early: string | null;
+            entry: components["schemas"]["SourceEntryOut"] | null;
             /**
              * Error
              * @description Of the last failure.
@@ -7175,6 +7265,11 @@ export interface components {
             since: string;
             /** Slug */
             slug: string;
+            /**
+             * Source
+             * @description The source that maintains it.
+             */
+            source: string | null;
             /** Stale After */
             stale_after: string | null;
             /** Start Keywords */
@@ -10316,6 +10411,170 @@ export interface components {
             when: components["schemas"]["ScopeOut"];
         };
         /**
+         * SourceContactOut
+         * @description The response to an instance of a source.
+         */
+        SourceContactOut: {
+            changes: components["schemas"]["InventoryChangesOut"];
+            /**
+             * Cursor
+             * @description What the adapter last stored.
+             */
+            cursor: string | null;
+            /**
+             * Entries Needed
+             * @description Whether to send the entries now.
+             */
+            entries_needed: boolean;
+            /** Kind */
+            kind: string;
+            /**
+             * Leading
+             * @description Whether this instance's inventory counts.
+             */
+            leading: boolean;
+            /**
+             * Monitors
+             * @description The monitor's name for each key that was sent.
+             */
+            monitors: {
+                [key: string]: string;
+            };
+            /** Name */
+            name: string;
+            status: components["schemas"]["SourceStatus"];
+            /**
+             * Warnings
+             * @description The first 20.
+             */
+            warnings: components["schemas"]["EntryWarningOut"][];
+        };
+        /**
+         * SourceEntryOut
+         * @description The entry of a source that a monitor follows.
+         */
+        SourceEntryOut: {
+            /**
+             * Fields
+             * @description What the source sets, and users cannot.
+             */
+            fields: string[];
+            /** Key */
+            key: string;
+            /**
+             * Status
+             * @enum {string}
+             */
+            status: "enabled" | "disabled" | "removed";
+        };
+        /**
+         * SourceIn
+         * @description An inventory, or only its digest. A request with neither changes nothing.
+         */
+        SourceIn: {
+            /**
+             * Cursor
+             * @description Stored for the adapter's next start.
+             */
+            cursor?: string | null;
+            /**
+             * Digest
+             * @description Any text that changes with the entries.
+             */
+            digest?: string | null;
+            /** Entries */
+            entries?: components["schemas"]["EntryIn"][] | null;
+            /**
+             * Instance
+             * @description New for each process start.
+             */
+            instance: string;
+            /**
+             * Interval
+             * @description How often it sends; 1 s to 10 min, by default 15 s.
+             */
+            interval?: string | number | null;
+            /**
+             * Kind
+             * @description Such as `celery`; only shown.
+             */
+            kind: string;
+        };
+        /**
+         * SourceOut
+         * @description Another scheduler, whose entries have monitors.
+         */
+        SourceOut: {
+            /**
+             * Created At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            created_at: string;
+            /**
+             * Cursor
+             * @description What the adapter last stored.
+             */
+            cursor: string | null;
+            /**
+             * Entries
+             * @description The size of its last inventory.
+             */
+            entries: number;
+            /**
+             * Instances
+             * @description Those in contact; the last one leads.
+             */
+            instances: string[];
+            /** Interval */
+            interval: string;
+            /** Kind */
+            kind: string;
+            /**
+             * Last Seen At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            last_seen_at: string;
+            /** Name */
+            name: string;
+            /**
+             * Owner
+             * @description The name of the key that may update it.
+             */
+            owner: string;
+            status: components["schemas"]["SourceStatus"];
+            /**
+             * Tag
+             * @description The tag of its monitors.
+             */
+            tag: string;
+            /**
+             * Warnings
+             * @description The first 20.
+             */
+            warnings: components["schemas"]["EntryWarningOut"][];
+        };
+        /**
+         * SourcePage
+         * @description All sources.
+         */
+        SourcePage: {
+            /** Items */
+            items: components["schemas"]["SourceOut"][];
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
+             */
+            next_cursor: string | null;
+        };
+        /**
+         * SourceStatus
+         * @description Whether a source is in contact.
+         * @enum {string}
+         */
+        SourceStatus: "new" | "online" | "silent" | "offline";
+        /**
          * State
          * @description The state of an execution. All states except pending and claimed are final.
          * @enum {string}
@@ -11208,6 +11467,8 @@ export type EnrolmentSecretOut = components['schemas']['EnrolmentSecretOut'];
 export type EnrolmentTokenIn = components['schemas']['EnrolmentTokenIn'];
 export type EnrolmentTokenList = components['schemas']['EnrolmentTokenList'];
 export type EnrolmentTokenOut = components['schemas']['EnrolmentTokenOut'];
+export type EntryIn = components['schemas']['EntryIn'];
+export type EntryWarningOut = components['schemas']['EntryWarningOut'];
 export type ErrorKind = components['schemas']['ErrorKind'];
 export type EscalationIn = components['schemas']['EscalationIn'];
 export type EscalationOut = components['schemas']['EscalationOut'];
@@ -11241,6 +11502,7 @@ export type IncidentOut = components['schemas']['IncidentOut'];
 export type IncidentPage = components['schemas']['IncidentPage'];
 export type IncidentRetriesIn = components['schemas']['IncidentRetriesIn'];
 export type IncidentTimelineOut = components['schemas']['IncidentTimelineOut'];
+export type InventoryChangesOut = components['schemas']['InventoryChangesOut'];
 export type JobBatchOut = components['schemas']['JobBatchOut'];
 export type JobCounts = components['schemas']['JobCounts'];
 export type JobIn = components['schemas']['JobIn'];
@@ -11408,6 +11670,12 @@ export type SignInIn = components['schemas']['SignInIn'];
 export type SilenceIn = components['schemas']['SilenceIn'];
 export type SilenceList = components['schemas']['SilenceList'];
 export type SilenceOut = components['schemas']['SilenceOut'];
+export type SourceContactOut = components['schemas']['SourceContactOut'];
+export type SourceEntryOut = components['schemas']['SourceEntryOut'];
+export type SourceIn = components['schemas']['SourceIn'];
+export type SourceOut = components['schemas']['SourceOut'];
+export type SourcePage = components['schemas']['SourcePage'];
+export type SourceStatus = components['schemas']['SourceStatus'];
 export type State = components['schemas']['State'];
 export type StatsOut = components['schemas']['StatsOut'];
 export type StatusIn = components['schemas']['StatusIn'];
@@ -31180,6 +31448,394 @@ export interface operations {
             };
             /** @description A limit is reached, or the disk is full */
             507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    listSources: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description All sources */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SourcePage"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getSource: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description The name of a source. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The source */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SourceOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    putSource: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description The name of a source. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "kind": "celery",
+                 *       "instance": "7b0c6d0e-5f0a-4c55-9a53-0f4f3c1d2e11",
+                 *       "digest": "v1",
+                 *       "entries": [
+                 *         {
+                 *           "key": "Close books",
+                 *           "schedule": {
+                 *             "every": "1h"
+                 *           }
+                 *         }
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["SourceIn"];
+            };
+        };
+        responses: {
+            /** @description The outcome */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["SourceContactOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    deleteSource: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description The name of a source. */
+                name: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The source is deleted */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
                 headers: {
                     [name: string]: unknown;
                 };
