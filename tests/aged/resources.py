@@ -32,6 +32,7 @@ _DEFINITIONS = {
     "pools/busy": {"concurrency": 1},
     "rules/busy": {"when": {"names": ["pooled"]}, "late": "1h"},
 }
+_INVENTORY = {"kind": "celery", "instance": "a", "entries": [{"key": "load"}]}
 _SCHEDULER = {"scheduler_id": "busy", "service_name": "billing", "job_name": "invoices"}
 
 
@@ -44,6 +45,7 @@ class FullInstallation(Installation):
         await super().add_history()
         for path, body in _DEFINITIONS.items():
             await self.api.ask("PUT", f"/api/v1/{path}", status=201, json=body)
+        await self.api.ask("PUT", "/api/v1/sources/busy", json=_INVENTORY)
         self.keys = [
             await self._post(KEYS, name=tag, role="viewer", tags=[tag]) for tag in ("busy", "idle")
         ]

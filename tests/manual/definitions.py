@@ -51,6 +51,8 @@ def _send(sandbox, value):
         case {"channel": channel, "window": _}:
             sandbox.request("POST", "/channels", sandbox.slack_channel(channel))
             sandbox.request("PUT", "/boards/example", value)
+        case {"instance": _, "entries": _}:
+            sandbox.request("PUT", "/sources/shop", value)
         case {"recurring": _}:
             sandbox.request("PUT", "/silences/example", value)
         case {"when": _}:

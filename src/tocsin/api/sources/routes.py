@@ -10,6 +10,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.warnings import ignore_fields
 from tocsin.api.sources.schemas import SourceContactOut, SourceOut, SourcePage
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.duration import format_duration
@@ -65,7 +66,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def put_source(name: SourceName, request: Request) -> Response:
         limit = min(MAX_INVENTORY_BYTES, context.body_limits.batch)
         data = await read_json(request, limit, remedy="divide the entries among several sources")
-        return json_response(_contact_json(await scoped(request).put(name, data), context.now()))
+        contact = await scoped(request).put(name, data)
+        ignore_fields(request, contact.ignored_fields)
+        return json_response(_contact_json(contact, context.now()))
 
     @app.delete(
         _ONE,

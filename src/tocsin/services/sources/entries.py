@@ -29,6 +29,7 @@ class EntryDefinition:
     spec: MonitorSpec
     entry: SourceEntry
     warnings: list[str]
+    ignored_fields: list[str]
 
 
 def entry_digest(sent: EntryIn) -> str:
@@ -45,11 +46,7 @@ def read_entry(
 ) -> EntryDefinition:
     """Build the definition of an entry's monitor. Invalid fields are dropped with a warning."""
     key, tag = sent["key"], source_tag(source)
-    own: dict[str, Any] = {
-        name: value
-        for name, value in sent.items()
-        if name not in _ENTRY_FIELDS and value is not None
-    }
+    own = _monitor_fields(sent)
     warnings = [problem] if (problem := sent.get("problem")) else []
     warnings += [f"{name} cannot be set" for name in _RESERVED if own.pop(name, None) is not None]
     kept = {} if before is None else user_fields(before)
@@ -80,7 +77,16 @@ def read_entry(
         user_pause=None if before is None or before.entry is None else before.entry.user_pause,
         digest="" if warnings else entry_digest(sent),
     )
-    return EntryDefinition(spec=spec, entry=entry, warnings=warnings)
+    ignored = [name for name in _monitor_fields(sent) if name not in own]
+    return EntryDefinition(spec=spec, entry=entry, warnings=warnings, ignored_fields=ignored)
+
+
+def _monitor_fields(sent: EntryIn) -> dict[str, Any]:
+    return {
+        name: value
+        for name, value in sent.items()
+        if name not in _ENTRY_FIELDS and value is not None
+    }
 
 
 def _read_spec(

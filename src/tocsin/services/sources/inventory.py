@@ -96,6 +96,8 @@ class InventoryWriter(AuditedService[InventoryStore]):
         self.names: dict[str, str] = {}
         """The name of each entry's monitor, by key."""
         self.changes = Counter[str]()
+        self.ignored_fields: dict[str, list[str]] = {}
+        """The fields that were dropped, by key."""
         self._warnings: list[EntryWarning] = []
         self._is_complete = True
         """``False`` if a concurrent request kept an entry from being stored."""
@@ -165,6 +167,8 @@ class InventoryWriter(AuditedService[InventoryStore]):
         except InvalidInput as error:
             self._warn(key, str(error))
             return
+        if definition.ignored_fields:
+            self.ignored_fields[key] = definition.ignored_fields
         for message in definition.warnings:
             self._warn(key, message)
         if before is None:

@@ -57,6 +57,7 @@ class Contact:
     monitors: Mapping[str, str] = field(default_factory=dict)
     """The name of each sent entry's monitor, by key."""
     changes: Mapping[str, int] = field(default_factory=dict)
+    ignored_fields: Sequence[str] = ()
 
 
 class SourceService(AuditedService[_Store]):
@@ -173,6 +174,11 @@ class SourceService(AuditedService[_Store]):
             and inventory.review_at <= now,
             monitors=writer.names,
             changes=writer.changes,
+            ignored_fields=[
+                f"entries.{index}.{name}"
+                for index, sent in enumerate(entries)
+                for name in writer.ignored_fields.get(sent["key"], ())
+            ],
         )
 
     async def _authorize(self, source: Source) -> str:
