@@ -1,0 +1,1 @@
+"""Adapters that make another scheduler a source."""

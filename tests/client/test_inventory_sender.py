@@ -1,0 +1,64 @@
+"""An inventory is sent when the server lacks it, and no error reaches the scheduler."""
+
+import json
+import threading
+
+import httpx
+
+from tests.support.process import WAIT_TIMEOUT
+from tocsin import Client
+from tocsin.client.sources.inventory import InventorySender
+
+ENTRIES = [{"key": "b"}, {"key": "a"}]
+
+
+def sender_to(respond):
+    http = httpx.Client(transport=httpx.MockTransport(respond))
+    return InventorySender(Client("http://tocsin.test", key="k", http=http), "shop", "celery")
+
+
+def test_entries_are_sent_only_when_the_server_asks_for_them():
+    bodies, stored = [], set()
+
+    def respond(request):
+        bodies.append(body := json.loads(request.content))
+        if "entries" in body:
+            stored.add(body["digest"])
+        needed = body["digest"] not in stored
+        return httpx.Response(200, json={"entries_needed": needed, "warnings": []})
+
+    sender = sender_to(respond)
+    for entries in (ENTRIES, ENTRIES[::-1], ENTRIES[:1]):
+        sender.send(entries)
+    assert [len(body.get("entries", ())) for body in bodies] == [0, 2, 0, 0, 1]
+    assert len({body["instance"] for body in bodies}) == 1
+
+
+def test_a_lasting_error_is_logged_once(caplog):
+    sender = sender_to(lambda request: httpx.Response(401, json={"detail": "no such key"}))
+    sender.send(ENTRIES)
+    sender.send(ENTRIES)
+    assert caplog.text.count("no such key") == 1
+
+
+def test_nothing_is_sent_if_the_entries_cannot_be_listed(caplog):
+    requests = []
+    assert sender_to(requests.append).tick(lambda: 1 / 0) > 0
+    assert requests == []
+    assert "cannot be listed: division by zero" in caplog.text
+
+
+def test_tick_returns_while_the_server_hangs_and_lists_once_per_interval():
+    arrived, released, listings = threading.Event(), threading.Event(), []
+
+    def respond(request):
+        arrived.set()
+        released.wait(WAIT_TIMEOUT)
+        return httpx.Response(200, json={"entries_needed": False, "warnings": []})
+
+    sender = sender_to(respond)
+    for _ in range(2):
+        sender.tick(lambda: listings.append(1) or ENTRIES)
+        assert arrived.wait(WAIT_TIMEOUT)
+    released.set()
+    assert listings == [1]
