@@ -88,3 +88,18 @@ async def test_each_period_of_a_skipped_range_keeps_its_own_period_date(site, re
         await site.act(f"/executions/{skipped['id']}/retry")
     dates = [call.query["period"] for call in site.received if call.job == "close"]
     assert dates == ["2027-01-31", "2027-02-28"]
+
+
+@story
+async def test_a_child_waits_for_a_moved_run_that_its_paused_parent_has_dropped(site):
+    await site.add_calendar("office")
+    await site.add_calendar("bank", "2027-02-25")
+    monthly = _monthly("0 7 25 * *", "previous")
+    await site.add_job("payroll", schedule=monthly)
+    await site.add_job("payslips", after=["payroll"])
+    await site.visit("01-25T07:00", "02-24T08:00")
+    await site.act("/jobs/payroll/pause")
+    await site.edit("payroll", schedule=monthly | {"calendar": "bank"})
+    await site.visit("02-24T08:02")
+    assert site.called() == ["payroll", "payslips"]
+    assert await site.down() == {"payslips": "late"}

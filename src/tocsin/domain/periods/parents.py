@@ -112,12 +112,14 @@ def _is_final(recorded: Need, parent: LinkedParent) -> bool:
 
 def _pair_across_edit(reader: PeriodReader, need: Need, parent: LinkedParent) -> Need:
     """Pair with a job's last period before an edit, unless that moved a later run into the past."""
-    if not isinstance(parent.subject, Job) or period_schedule(parent.subject) is None:
+    job = parent.subject
+    if not isinstance(job, Job) or period_schedule(job) is None:
         return need
-    moved = None if need.period is None else _load_period(reader, parent, need)
-    is_real = moved is not None and (bool(moved.runs) or moved.state is PeriodState.IN_PROGRESS)
-    is_later = is_real and (need.period or 0) > (need.since or 0)
-    return replace(need, period=need.period if is_later else need.since, since=None)
+    if (need.period or 0) > (need.since or 0) and (later := _load_period(reader, parent, need)):
+        days = job.spec.schedule.days
+        if later.runs or later.state is PeriodState.IN_PROGRESS or (days and days.moves_runs):
+            return replace(need, since=None)
+    return replace(need, period=need.since, since=None)
 
 
 def _pair_inherited(
