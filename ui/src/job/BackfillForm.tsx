@@ -119,6 +119,9 @@ function Preview({ preview }: { preview: BackfillPreviewOut }) {
         {Object.entries(preview.downstream).map(
           ([name, periods]) => ` Then ${count(periods, "period")} of ${name}.`,
         )}
+        {preview.uncertain > 0 && (
+          <strong> {count(preview.uncertain, "call")} of these may have succeeded already.</strong>
+        )}
       </div>
       {total > 0 && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it

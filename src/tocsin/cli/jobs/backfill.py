@@ -159,6 +159,8 @@ def _print_preview(preview: Item) -> None:
     print_line(f"{summary}; left out: {left_out}" if left_out else summary)
     for name, count in preview["downstream"].items():
         print_line(f"and then {count_periods(count)} of {name}")
+    if uncertain := preview.get("uncertain"):
+        print_line(f"may have succeeded already: {uncertain:,}")
 
 
 def _print_backfill(job: str, found: Item, children: list[Item], periods: Item) -> None:
