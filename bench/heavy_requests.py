@@ -110,6 +110,7 @@ def phases(
             _request("the largest job", "PATCH", "/jobs/a", {"description": "changed"}),
             _request("a monitor", "PUT", "/monitors/a", {}),
             _request("64 MB", "PUT", "/jobs:batch", {"jobs": jobs(250, "big", target=text)}),
+            _request("64 MB", "POST", "/jobs:batch", {"jobs": jobs(250, "atomic", target=text)}),
             _request("500,000 names", "PUT", "/owners/a", {"owns": owns}),
         ]
 

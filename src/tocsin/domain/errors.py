@@ -6,6 +6,7 @@ All errors derive from ``TocsinError``, and storage errors from ``StoreError``. 
 
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
+from typing import Self
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -21,6 +22,11 @@ class TocsinError(Exception):
     """The base class of Tocsin's errors."""
 
     code = "error"
+
+    def without_frames(self) -> Self:
+        """Drop the stack frames, which would keep a request's body in memory, often in a cycle."""
+        self.__context__ = self.__cause__ = None
+        return self.with_traceback(None)
 
     def __reduce__(self) -> tuple[object, ...]:
         """Pickle the error for another process."""

@@ -1,5 +1,7 @@
 """The limit on the length of a chain, and long cycles."""
 
+from unittest.mock import AsyncMock
+
 import pytest
 
 from tests.api.dependencies.driver import site
@@ -31,6 +33,13 @@ async def test_a_file_can_have_a_chain_of_100_jobs(api):
             "job/a100": "after: would make a chain of 101 jobs or more, and the limit is 100; "
             "combine some steps, or let independent ones share a parent"
         }
+
+
+async def test_saving_a_chain_reads_each_job_a_few_times(api, monkeypatch):
+    find_jobs = AsyncMock(wraps=api.store.find_jobs)
+    monkeypatch.setattr(api.store, "find_jobs", find_jobs)
+    await api.ask("PUT", f"{JOBS}:batch", json={"jobs": chain("a", 30)})
+    assert find_jobs.await_count <= 3 * 30
 
 
 @pytest.mark.usefixtures("limit_of_four")

@@ -1,5 +1,9 @@
 """Bodies and records that are too large for the node to parse itself."""
 
+import asyncio
+import gc
+
+import orjson
 import pytest
 
 from tests.api.harness import JOBS
@@ -48,6 +52,24 @@ async def test_a_large_job_is_not_cached(api):
     assert len(await api.run()) == 2
     assert api.store._cache.peek(small["id"])
     assert not api.store._cache.peek(large["id"])
+
+
+@pytest.mark.parametrize(("method", "path"), [("POST", ""), ("POST", ":batch"), ("PUT", ":batch")])
+async def test_a_refused_body_is_freed_without_a_garbage_collection(api, method, path):
+    await api.create(name="a")
+    invalid = job("a", unknown=["a marker"])
+    body = orjson.dumps({"jobs": [invalid, invalid | {"name": "b"}]} if path else invalid)
+    gc.collect()
+    gc.disable()
+    try:
+        await api.client.request(method, JOBS + path, content=body)
+        await asyncio.sleep(0)
+        kept = [
+            found for found in gc.get_objects() if type(found) is list and found == ["a marker"]
+        ]
+    finally:
+        gc.enable()
+    assert len(kept) == 1  # This test's own.
 
 
 async def test_a_body_with_many_errors_gets_the_first_hundred(api):

@@ -221,7 +221,7 @@ def install_error_handlers(app: FastAPI, rejected: Callable[[str], None]) -> Non
             rejected(error.limit)
         if isinstance(error, StoreFull):
             rejected("disk")
-        return error_response(error, reading=request.method == "GET")
+        return error_response(error.without_frames(), reading=request.method == "GET")
 
     @app.exception_handler(RequestRejected)
     async def on_rejected(_: Request, error: RequestRejected) -> Response:

@@ -203,6 +203,10 @@ class JobCreator(ScopedService):
             defaults=self._defaults, now=now, namespace=self._scope.namespace, new_id=self._new_id
         )
 
+    def new_parent_finder(self, generations: dict[str, int]) -> ParentFinder:
+        """Create a ``ParentFinder`` for the caller."""
+        return ParentFinder(self._store, self._scope, generations)
+
     async def validate_many(
         self, reader: BulkJobParser, items: Sequence[object], parents: ParentFinder | None = None
     ) -> list[NewJob | InvalidInput | Forbidden]:
@@ -272,7 +276,7 @@ class JobCreator(ScopedService):
                     )
                     require_output_channels(spec.notify_output, channels)
             except (InvalidInput, Forbidden) as error:
-                checked.append(error)
+                checked.append(error.without_frames())
             else:
                 checked.append(one)
                 if parents is not None:

@@ -120,13 +120,16 @@ class Relatives:
 class ParentFinder:
     """Finds the parents that definitions name, for one caller and request."""
 
-    def __init__(self, store: _Store, scope: CallerScope) -> None:
+    def __init__(
+        self, store: _Store, scope: CallerScope, generations: dict[str, int] | None = None
+    ) -> None:
+        """``generations`` lets the finders of one request share the lengths of chains."""
         self._store = store
         self._scope = scope
         self._found: dict[tuple[SubjectKind, str], Job | Monitor | None] = {}
         self._parents: dict[str, list[str]] = {}
-        """The parents of each job whose ancestors are all loaded."""
-        self._generations: dict[str, int] = {}
+        """The parents of each loaded job."""
+        self._generations = {} if generations is None else generations
 
     def add(self, job: Job) -> None:
         """Make a job known that is saved together with its children."""
@@ -134,14 +137,19 @@ class ParentFinder:
         self._parents[job.name] = parent_job_names(job.spec)
 
     async def load_ancestors(self, names: Iterable[str]) -> None:
-        """Load some jobs and their ancestors, with one query for each generation."""
+        """Load some jobs and the ancestors that are not measured yet, a generation at a time."""
         level = {name for name in names if name not in self._parents}
         while level:
             found = await self._store.find_jobs(self._scope.namespace, sorted(level))
             self._parents |= {name: [] for name in level}
             for job in found.values():
                 self.add(job)
-            level = {up for name in found for up in self._parents[name] if up not in self._parents}
+            level = {
+                parent
+                for name in found
+                for parent in self._parents[name]
+                if parent not in self._parents and parent not in self._generations
+            }
 
     async def resolve(self, spec: JobSpec, previous: Job | None = None) -> JobSpec:
         """Return a definition with the schedule that it inherits.

@@ -82,13 +82,20 @@ class JobStream:
         self._read_at = now()
         self._reader: BulkJobParser = creation.new_parser(self._read_at)
 
-    async def validate(self, numbered: Sequence[tuple[int, object]]) -> list[StreamLine]:
-        """Validate job definitions, each given with its line number in the stream."""
+    async def validate(
+        self, numbered: Sequence[tuple[int, object]], generations: dict[str, int] | None = None
+    ) -> list[StreamLine]:
+        """Validate job definitions, each given with its line number in the stream.
+
+        ``generations`` is passed to the ``ParentFinder``.
+        """
         now = self._now()
         if now - self._read_at >= CLOCK_REFRESH:
             self._read_at = now
             self._reader.reset(now)
-        checked = await self._creation.validate_many(self._reader, [data for _, data in numbered])
+        parents = self._creation.new_parent_finder(generations) if generations is not None else None
+        items = [data for _, data in numbered]
+        checked = await self._creation.validate_many(self._reader, items, parents)
         key = self._key
         if key is None:
             return [

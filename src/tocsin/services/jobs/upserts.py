@@ -79,6 +79,7 @@ class JobUpserter:
 
     def __init__(self, jobs: JobService) -> None:
         self._jobs = jobs
+        self._generations: dict[str, int] = {}
 
     async def put(
         self, items: Sequence[object], *, conditions: bool = True, paused: Container[str] = ()
@@ -126,8 +127,10 @@ class JobUpserter:
                 *(take(index, item) for index, item in some), return_exceptions=True
             )
             for (index, _), outcome in zip(some, found, strict=True):
-                if isinstance(outcome, (UpsertedJob, *_ITEM_ERRORS)):
+                if isinstance(outcome, UpsertedJob):
                     outcomes[index] = outcome
+                elif isinstance(outcome, _ITEM_ERRORS):
+                    outcomes[index] = outcome.without_frames()
                 elif outcome is not None:
                     raise outcome
         outcomes |= await self._create_new_jobs(sorted(new, key=itemgetter(0)), paused)
@@ -154,7 +157,7 @@ class JobUpserter:
         stream = self._jobs.stream()
         lines: list[StreamLine] = []
         for start in range(0, len(numbered), BATCH_SLICE):
-            lines += await stream.validate(numbered[start : start + BATCH_SLICE])
+            lines += await stream.validate(numbered[start : start + BATCH_SLICE], self._generations)
             await asyncio.sleep(0)
         parts = _divide([_pause_if_named(line, paused) for line in lines])
         stored = [outcome for part in parts for outcome in await stream.store(part)]

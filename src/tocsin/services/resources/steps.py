@@ -86,9 +86,8 @@ class Step(Generic[T]):
         return VersionCondition(versions=frozenset({self.before.version}))
 
     def fail(self, error: TocsinError) -> None:
-        """Record an error, without the stack frames that would stay in memory with it."""
-        error.__context__ = error.__cause__ = None
-        self.error = error.with_traceback(None)
+        """Record an error."""
+        self.error = error.without_frames()
 
     @contextmanager
     def catching(self) -> Iterator[None]:
