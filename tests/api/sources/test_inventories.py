@@ -31,6 +31,7 @@ async def test_each_entry_is_a_monitor_before_its_first_run(api):
     assert books["due_at"] == format_instant(NOW + HOUR)
     (listed,) = (await api.get("/api/v1/sources"))["items"]
     assert listed == await api.get(SHOP)
+    assert listed["health"]["new"] == 5
     assert (listed["status"], listed["entries"], listed["instances"]) == ("online", 5, ["v1"])
 
 
@@ -171,6 +172,8 @@ async def test_only_a_monitor_with_the_tag_is_adopted(api):
     load, mine = await api.get(LOAD), await api.get(f"{MONITORS}/shop.mine")
     assert (load["source"], load["health"], load["schedule"]["every"]) == ("shop", "down", "1h")
     assert (mine["source"], mine["schedule"]) == (None, None)
+    for has_source, expected in ((True, load), (False, mine)):
+        assert (await api.get(MONITORS, has_source=has_source))["items"] == [expected]
     await api.ask("DELETE", SHOP, status=204)
     assert list(await healths(api)) == ["shop.mine"]
     actions = [item["action"] for item in (await api.get("/api/v1/audit"))["items"]]

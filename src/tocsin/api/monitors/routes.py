@@ -74,6 +74,7 @@ class MonitorFilter(BaseModel):
     health: Annotated[list[Health], Field(max_length=6, description="One of these.")] = []
     tag: Tags = []
     text: SearchText = None
+    has_source: Annotated[bool | None, Field(description="Whether a tag is `source:…`.")] = None
     sort: Annotated[Literal["name", "health"], Field(description="`health`: worst first.")] = "name"
     limit: Limit = DEFAULT_LIMIT
     cursor: CursorText = None
@@ -125,6 +126,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 healths=tuple(parameters.health),
                 tags=tuple(parameters.tag),
                 text=parameters.text,
+                has_source=parameters.has_source,
                 sort=sort,
                 limit=parameters.limit,
                 cursor=decode_cursor(parameters.cursor, order),

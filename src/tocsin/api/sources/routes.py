@@ -11,6 +11,7 @@ from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.warnings import ignore_fields
+from tocsin.api.monitors.render import health_json
 from tocsin.api.sources.schemas import SourceContactOut, SourceOut, SourcePage
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.duration import format_duration
@@ -39,20 +40,24 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes of sources."""
     scoped = scoped_to_caller(context.services.sources)
 
+    async def render(request: Request, source: Source) -> dict[str, Any]:
+        count = await scoped(request).count_monitors(source)
+        return _source_json(source, context.now()) | {"health": health_json(count)}
+
     @app.get(
         PREFIX, summary="List sources", responses=response_docs(200, SourcePage, "All sources")
     )
     @requires(Action.READ)
     async def list_sources(request: Request) -> Response:
-        sources, now = await scoped(request).list(), context.now()
-        return json_response(items_json((_source_json(source, now) for source in sources), None))
+        rendered = [await render(request, source) for source in await scoped(request).list()]
+        return json_response(items_json(rendered, None))
 
     @app.get(
         _ONE, summary="Get a source", responses=response_docs(200, SourceOut, "The source", 404)
     )
     @requires(Action.READ)
     async def get_source(name: SourceName, request: Request) -> Response:
-        return json_response(_source_json(await scoped(request).get(name), context.now()))
+        return json_response(await render(request, await scoped(request).get(name)))
 
     @app.put(
         _ONE,

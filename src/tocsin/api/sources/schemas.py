@@ -6,6 +6,7 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.api.monitors.schemas import HealthCountOut
 from tocsin.domain.sources.model import SourceStatus
 
 
@@ -31,6 +32,7 @@ class SourceOut(_SourceSummary):
     owner: Annotated[str, Field(description="The name of the key that may update it.")]
     interval: str
     entries: Annotated[int, Field(description="The size of its last inventory.")]
+    health: Annotated[HealthCountOut, Field(description="The number of its monitors.")]
     instances: Annotated[list[str], Field(description="Those in contact; the last one leads.")]
     last_seen_at: Instant
     created_at: Instant

@@ -3,7 +3,7 @@
 from msgspec.structs import replace
 
 from tocsin.domain.instant import HOUR, Millis
-from tocsin.domain.sources.model import RELEASE_AFTER, SILENT_AFTER, Instance, Inventory, Source
+from tocsin.domain.sources.model import RELEASE_AFTER, SILENT_AFTER, Instance, Source
 
 FORGET_AFTER: Millis = HOUR
 """An instance that was silent for longer, while others were not, counts as new if it returns."""
@@ -51,20 +51,26 @@ def begin_inventory(source: Source) -> Source:
     return replace(source, revision=source.revision + 1, inventory=inventory)
 
 
-def end_inventory(source: Source, inventory: Inventory, now: Millis) -> Source:
-    """Record that the monitors match the leading instance's entries."""
-    return confirm(replace(source, inventory=inventory), now)
+def confirm(source: Source, instance_id: str, now: Millis) -> Source:
+    """Record that the monitors match the leading instance's entries.
 
-
-def confirm(source: Source, now: Millis) -> Source:
-    """Release the deadlines up to now, or shortly afterwards if the source was silent."""
+    This releases the deadlines up to now, or shortly afterwards if the source was silent or another
+    instance has taken over.
+    """
     was_silent = now - (source.confirmed_at or now) > SILENT_AFTER * source.interval
+    has_returned = was_silent or source.confirmed_by not in {None, instance_id}
     until, returned_at = min(source.deadlines_until, now), source.returned_at
     if returned_at is not None and not 0 <= now - returned_at < RELEASE_AFTER * source.interval:
         # Repeated silences must not hold a deadline for ever.
         until, returned_at = min(returned_at, now), None
-    if returned_at is None and was_silent:
+    if returned_at is None and has_returned:
         returned_at = now
     elif returned_at is None:
         until = now
-    return replace(source, confirmed_at=now, returned_at=returned_at, deadlines_until=until)
+    return replace(
+        source,
+        confirmed_at=now,
+        confirmed_by=instance_id,
+        returned_at=returned_at,
+        deadlines_until=until,
+    )

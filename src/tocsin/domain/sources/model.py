@@ -81,8 +81,10 @@ class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
     cursor: str | None = None
     confirmed_at: Millis | None = None
     """When the leading instance last confirmed that the monitors match its entries."""
+    confirmed_by: str | None = None
+    """The id of that instance."""
     returned_at: Millis | None = None
-    """The end of a silence whose deadlines are still held."""
+    """The end of a silence or a restart whose deadlines are still held."""
     deadlines_until: Millis = 0
     """The deadlines of its monitors apply up to here. Later ones are held."""
     shows_unknown: bool = False

@@ -40,6 +40,7 @@ from tocsin.services.sources.inventory import (
 )
 from tocsin.services.sources.schemas import EntryIn, SourceIn
 from tocsin.store.port import KeyReader, NodeReader, SourceStore
+from tocsin.store.port.monitors import HealthCount
 
 MAX_INTERVAL: Millis = 10 * MINUTE
 
@@ -85,6 +86,11 @@ class SourceService(AuditedService[_Store]):
         if source is None or not self._is_visible(name):
             raise _source_not_found(name)
         return source
+
+    async def count_monitors(self, source: Source) -> HealthCount:
+        """Count the monitors that have a source's tag, by health."""
+        tag = source_tag(source.name)
+        return await self._store.count_monitors(source.namespace, self._now(), tag)
 
     async def delete(self, name: str) -> None:
         """Delete a source and its monitors; raises ``Conflict`` if a job waits for one of them."""
@@ -141,7 +147,9 @@ class SourceService(AuditedService[_Store]):
             if entries is not None:
                 return contacts.begin_inventory(source)
             return (
-                contacts.confirm(source, now) if contacts.has_inventory(source, digest) else source
+                contacts.confirm(source, instance, now)
+                if contacts.has_inventory(source, digest)
+                else source
             )
 
         source = await self._change(name, record)
@@ -161,8 +169,9 @@ class SourceService(AuditedService[_Store]):
 
         def end(source: Source) -> Source:
             source = contacts.record_contact(source, instance, now)
-            is_newest = source.revision == begun.revision
-            return contacts.end_inventory(source, inventory, now) if is_newest else source
+            if source.revision != begun.revision:
+                return source
+            return contacts.confirm(replace(source, inventory=inventory), instance, now)
 
         source = await self._change(begun.name, end)
         leading = contacts.is_leading(source, instance, now)

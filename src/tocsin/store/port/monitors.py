@@ -67,6 +67,8 @@ class MonitorQuery:
     """Case-insensitive search in name, title, description and owner."""
     registered: bool | None = None
     """Filter by whether the monitor was registered with a scheduler id."""
+    has_source: bool | None = None
+    """Filter by whether the monitor has the tag of a source."""
     sort: MonitorSort = MonitorSort.NAME
     limit: int = 100
     cursor: Cursor | None = None

@@ -59,7 +59,7 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
         return before
     if changed.monitor != before.monitor:
         require_current_calendar(tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec)
-        write_monitor(tx.conn, changed.monitor, new=False)
+        write_monitor(tx.conn, changed.monitor, before=before.monitor)
     if not request_subject_review(tx, row.id) and changed.step.state.alerting:
         # Another rule may apply now, or the deadline after a manual close may have moved.
         request_full_sweep(tx, changed.monitor.updated_at)

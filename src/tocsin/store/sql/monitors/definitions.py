@@ -12,19 +12,21 @@ from tocsin.store.sql.monitors.rows import monitor_row
 from tocsin.store.sql.monitors.tables import monitor_tags, monitors
 
 
-def write_monitor(conn: Connection, monitor: Monitor, *, new: bool) -> None:
+def write_monitor(conn: Connection, monitor: Monitor, *, before: Monitor | None) -> None:
     """Store a monitor and its tags; raises ``InvalidInput`` on a uniqueness conflict."""
     row = monitor_row(monitor)
     same = monitors.c.id == monitor.id
     try:
         with conn.begin_nested():
-            if new:
+            if before is None:
                 conn.execute(monitors.insert(), row)
             else:
                 conn.execute(update(monitors).where(same).values(row))
     except IntegrityError as error:
         raise _conflict_error(conn, monitor) from error
-    if not new:
+    if before is not None:
+        if before.spec.tags == monitor.spec.tags:
+            return
         conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor.id))
     insert_new_rows(conn, monitor_tags, tag_rows(monitor))
 

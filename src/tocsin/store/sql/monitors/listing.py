@@ -8,6 +8,7 @@ from sqlalchemy import ColumnElement, Connection, Select, case, exists, func, or
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Health
+from tocsin.domain.sources.names import source_tag
 from tocsin.store.port import Cursor, Page
 from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorSort, MonitorWithState
 from tocsin.store.sql.common.ids import is_id
@@ -98,8 +99,8 @@ def _page_query(conn: Connection, query: MonitorQuery) -> Select[Any]:
         .join_from(monitors, watches, watches.c.monitor_id == monitors.c.id)
         .where(monitors.c.namespace == sanitize_text(query.namespace))
     )
-    for tag in query.tags:
-        page = page.where(_tag_condition(monitor_tags.c.tag == sanitize_text(tag)))
+    for name in query.tags:
+        page = page.where(_tag_condition(monitor_tags.c.tag == sanitize_text(name)))
     if query.any_tags is not None:
         page = page.where(
             _tag_condition(monitor_tags.c.tag.in_([sanitize_text(one) for one in query.any_tags]))
@@ -109,6 +110,12 @@ def _page_query(conn: Connection, query: MonitorQuery) -> Select[Any]:
     if query.registered is not None:
         column = monitors.c.scheduler_id
         page = page.where(column.is_not(None) if query.registered else column.is_(None))
+    if query.has_source is not None:
+        tag, prefix = monitor_tags.c.tag, source_tag("")
+        tagged = select(monitor_tags.c.monitor_id).where(tag > prefix, tag < f"{prefix}~")
+        page = page.where(
+            monitors.c.id.in_(tagged) if query.has_source else monitors.c.id.not_in(tagged)
+        )
     return page
 
 

@@ -103,7 +103,7 @@ class SqlMonitors(StoreBase, MonitorStore):
         require_monitor_capacity(count, limit)
         if schedule := current.monitor.spec.schedule:
             require_current_calendars(conn, [(current.monitor.namespace, schedule)])
-        write_monitor(conn, current.monitor, new=True)
+        write_monitor(conn, current.monitor, before=None)
         conn.execute(
             watches.insert(),
             {"monitor_id": current.monitor.id, "reports": 0, **state_row(current.state)},

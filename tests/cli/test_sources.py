@@ -1,0 +1,14 @@
+"""The ``tocsin sources`` commands."""
+
+import os
+
+
+def test_a_source_is_listed_shown_and_deleted_with_its_monitors(shell, server):
+    body = {"kind": "celery", "instance": "a", "entries": [{"key": "sun", "problem": "solar"}]}
+    headers = {"Tocsin-Namespace": os.environ["TOCSIN_NAMESPACE"]}
+    server.client.put("/api/v1/sources/shop", json=body, headers=headers).raise_for_status()
+    assert shell.run("sources", "list").splitlines()[1].split()[:3] == ["shop", "celery", "online"]
+    assert "sun: solar" in shell.run("sources", "get", "shop")
+    assert "shop: sun (enabled)" in shell.run("monitors", "show", "shop.sun")
+    assert shell.run("sources", "delete", "shop") == "deleted shop\n"
+    assert "shop.sun" not in shell.run("monitors", "list")

@@ -1,0 +1,238 @@
+"""The alerts that a source causes, and those that it must not."""
+
+import asyncio
+import json
+from asyncio import sleep
+from contextlib import suppress
+
+import pytest
+
+from tests.simulation.components.installation import MINUTE, STORES, simulate
+from tocsin.domain.sources import entries as removals
+
+FAST = {"schedule": {"every": "1m"}, "grace": "10s"}
+"""A grace that ends before the source counts as silent."""
+
+
+class Instance:
+    """Runs each of its entries every minute, and sends its inventory, while it is ``on``."""
+
+    def __init__(self, site, name, *keys, idle=(), interval=15):
+        self.site, self.name, self.idle, self.interval = site, name, set(idle), interval
+        self.entries = {key: {"key": key, **FAST} for key in keys}
+        self.on = True
+        site.tasks += [asyncio.create_task(loop()) for loop in (self._send, self._run)]
+
+    async def _send(self):
+        while True:
+            entries = list(self.entries.values())
+            body = {"kind": "test", "instance": self.name, "interval": f"{self.interval}s"}
+            body["digest"] = " ".join(f"{each['key']}:{each.get('enabled')}" for each in entries)
+            with suppress(ConnectionError):
+                if (
+                    self.on
+                    and (await self.site.api("PUT", "/sources/shop", body))["entries_needed"]
+                ):
+                    await self.site.api("PUT", "/sources/shop", body | {"entries": entries})
+            await sleep(self.interval)
+
+    async def _run(self):
+        await sleep(5)
+        while True:
+            for key in sorted(self.entries.keys() - self.idle) if self.on else ():
+                with suppress(ConnectionError):
+                    await report(self.site, key, "succeeded")
+            await sleep(MINUTE)
+
+
+async def report(site, key, status):
+    body = {"status": status, "monitor": {"tags": ["source:shop"]}}
+    await site.api("POST", f"/monitors/shop.{key}/reports", body)
+
+
+async def healths(site):
+    monitors = (await site.api("GET", "/monitors"))["items"]
+    return {monitor["title"]: monitor["health"] for monitor in monitors}
+
+
+def alerted(site):
+    """The subjects of each message that opened an incident."""
+    opened = [message for message in site.messages["ops"] if message["type"] == "incident.opened"]
+    return [
+        [each["name"] for each in message["data"]["incident"]["subjects"]] for message in opened
+    ]
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_silent_source_gives_one_alert_and_no_false_misses(store):
+    async def story(site):
+        source = Instance(site, "v1", "a", "b")
+        await sleep(MINUTE + 55)
+        source.on = False
+        await sleep(MINUTE)
+        assert await healths(site) == {"a": "unknown", "b": "unknown"}
+        await sleep(6 * MINUTE + 30)
+        assert (site.events(), alerted(site)) == (["opened"], [["source/shop"]])
+        source.on = True
+        await sleep(3 * MINUTE)
+        assert (site.events(), await healths(site)) == (
+            ["opened", "closed"],
+            {"a": "up", "b": "up"},
+        )
+        history = (await site.api("GET", "/monitors/shop.a/transitions"))["items"]
+        assert "down" not in {change["health"] for change in history}
+
+    simulate(story, store)
+
+
+def test_a_failure_alerts_during_a_silence_and_a_real_miss_after_it():
+    async def story(site):
+        source = Instance(site, "v1", "fails", "misses")
+        await sleep(MINUTE)
+        source.on, source.idle = False, {"fails", "misses"}
+        await sleep(2 * MINUTE)
+        await report(site, "fails", "failed")
+        await sleep(10)
+        assert alerted(site) == [["shop.fails"]]
+        source.on = True
+        await sleep(3 * MINUTE)
+        assert alerted(site) == [["shop.fails"], ["shop.misses"]]
+
+    simulate(story)
+
+
+def test_an_entry_that_never_ran_gives_one_alert():
+    async def story(site):
+        Instance(site, "v1", "runs", "never", idle=["never"])
+        await sleep(5 * MINUTE)
+        assert (site.events(), alerted(site)) == (["opened"], [["shop.never"]])
+
+    simulate(story)
+
+
+def test_a_source_that_is_silent_between_all_its_requests_hides_no_miss():
+    async def story(site):
+        body = {"kind": "test", "instance": "v1", "entries": [{"key": "never", **FAST}]}
+        for _ in range(5):
+            await site.api("PUT", "/sources/shop", body)
+            await sleep(70)
+        assert alerted(site) == [["shop.never"]]
+
+    simulate(story)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_rolling_deploy_and_its_rollback_give_no_alert(store, monkeypatch):
+    monkeypatch.setattr(removals, "ESTABLISHED_AFTER", 40)
+
+    async def story(site):
+        Instance(site, "v1", "kept", "dropped", interval=5)
+        await sleep(4 * MINUTE)
+        new = Instance(site, "v2", "kept", "added", interval=5)
+        await sleep(2 * MINUTE)
+        assert await healths(site) == {"kept": "up", "dropped": "paused", "added": "up"}
+        new.on = False  # Its run is due within seconds, and it still leads.
+        await sleep(5 * MINUTE)
+        assert await healths(site) == {"kept": "up", "dropped": "up", "added": "paused"}
+        assert site.events() == []
+
+    simulate(story, store)
+
+
+def test_a_restarted_scheduler_has_time_to_start_its_overdue_runs():
+    async def story(site):
+        old = Instance(site, "v1", "a")
+        await sleep(MINUTE + 50)
+        old.on = False
+        await sleep(35)
+        Instance(site, "v2", "a")
+        await sleep(2 * MINUTE)
+        assert site.events() == []
+
+    simulate(story)
+
+
+def test_one_message_names_the_removed_entries(monkeypatch):
+    monkeypatch.setattr(removals, "ESTABLISHED_AFTER", 10)
+
+    async def story(site):
+        source = Instance(site, "v1", "kept", "old", "older", interval=3)
+        await sleep(MINUTE)
+        del source.entries["old"], source.entries["older"]
+        await sleep(3 * MINUTE)
+        assert site.events() == ["opened"]
+        assert "paused: old, older" in json.dumps(site.messages["ops"])
+        await site.api("DELETE", "/sources/shop")
+        source.on = False
+        await sleep(MINUTE)
+        assert (await site.problems(), alerted(site)) == ([], [["source/shop"]])
+
+    simulate(story)
+
+
+def test_a_suspended_entry_gives_no_alert():
+    async def story(site):
+        source = Instance(site, "v1", "a")
+        await sleep(2 * MINUTE)  # Its run is due before the next inventory.
+        source.entries["a"]["enabled"], source.idle = False, {"a"}
+        await sleep(3 * MINUTE)
+        source.entries["a"]["enabled"], source.idle = True, set()
+        await sleep(2 * MINUTE)
+        assert (site.events(), await healths(site)) == ([], {"a": "up"})
+
+    simulate(story)
+
+
+@pytest.mark.parametrize("stopped", ["watcher", "tocsin"])
+def test_a_short_outage_gives_no_alert(stopped):
+    async def story(site):
+        source = Instance(site, "v1", "a")
+        await sleep(MINUTE + 50)
+        if stopped == "tocsin":
+            await site.kill("node-1")
+            await sleep(5 * MINUTE)
+            await site.start("node-1")
+        else:
+            source.on = False
+            await sleep(2 * MINUTE + 30)
+            source.on = True
+        await sleep(7 * MINUTE)
+        assert (site.events(), await healths(site)) == ([], {"a": "up"})
+
+    simulate(story)
+
+
+@pytest.mark.parametrize(
+    ("entries", "cause"), [([], "is empty"), ([{"key": "sun", "problem": "solar"}], "sun: solar")]
+)
+def test_an_empty_inventory_or_an_untranslatable_entry_opens_a_warning(entries, cause):
+    async def story(site):
+        await site.api("PUT", "/sources/shop", {"kind": "a", "instance": "b", "entries": entries})
+        await sleep(2 * MINUTE)
+        (problem,) = await site.problems()
+        assert (problem["kind"], cause in problem["cause"]) == ("source_problem", True)
+        assert site.events() == ["opened"]
+
+    simulate(story)
+
+
+def test_a_standby_starts_only_once_the_source_confirms_the_miss():
+    async def story(site):
+        async def states():
+            runs = (await site.api("GET", "/executions?job=standby"))["items"]
+            return {run["state"] for run in runs}
+
+        source = Instance(site, "v1", "a", idle=["a"])
+        source.entries["a"]["schedule"] = {"cron": "* * * * *"}
+        await sleep(1)
+        source.on = False
+        target = {"url": "https://example.com/run"}
+        after = [{"monitor": "shop.a", "on": "missed"}]
+        await site.api("PUT", "/jobs/standby", {"after": after, "wait": "1h", "target": target})
+        await sleep(2 * MINUTE)
+        assert "succeeded" not in await states() != set()
+        source.on = True
+        await sleep(2 * MINUTE)
+        assert "succeeded" in await states()
+
+    simulate(story)
