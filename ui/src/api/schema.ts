@@ -10521,6 +10521,8 @@ export interface components {
              * @description The size of its last inventory.
              */
             entries: number;
+            /** @description The number of its monitors. */
+            health: components["schemas"]["HealthCountOut"];
             /**
              * Instances
              * @description Those in contact; the last one leads.
@@ -23197,6 +23199,8 @@ export interface operations {
             query?: {
                 /** @description The opaque `next_cursor` of the previous page. */
                 cursor?: string | null;
+                /** @description Whether a tag is `source:…`. */
+                has_source?: boolean | null;
                 /** @description One of these. */
                 health?: components["schemas"]["Health"][];
                 /** @description Page size. */

@@ -14,6 +14,17 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
   return (
     <Panel title="Settings">
       <dl className="facts">
+        {monitor.entry && (
+          <>
+            <dt>Source</dt>
+            <dd>
+              <Link className="link" to={`/monitors?source=${monitor.source}`}>
+                {monitor.source}
+              </Link>
+              , which sets {monitor.entry.fields.join(", ")}
+            </dd>
+          </>
+        )}
         <dt>Schedule</dt>
         <dd>{monitor.schedule?.description ?? "None (alerts on failures and timeouts only)"}</dd>
         {monitor.schedule && (

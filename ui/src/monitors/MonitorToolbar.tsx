@@ -63,7 +63,7 @@ export const MonitorToolbar = memo(function MonitorToolbar({
         <Button
           variant="subtle"
           color="gray"
-          onClick={() => change({ text: null, health: null, tag: null })}
+          onClick={() => change({ text: null, health: null, tag: null, source: null })}
         >
           Clear filters
         </Button>

@@ -27,6 +27,8 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   runs: true,
   ping_url: true,
   ignored_fields: true,
+  source: true,
+  entry: true,
 };
 
 /** The monitor editor's state. Values stay raw text, so that incomplete input is not lost. */

@@ -28,7 +28,8 @@ type HealthFields = Pick<
   | "deadline_at"
   | "paused_until"
   | "last_report_at"
->;
+> &
+  Partial<Pick<MonitorOut, "entry">>;
 
 /** Describes a monitor's health, such as `Up since Thu 01:30`. */
 export function describeHealth(monitor: HealthFields, zone: string, now: number): string {
@@ -47,8 +48,13 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
       deadline && Date.parse(deadline) < now
         ? `Never reported, expected by ${when(deadline)}`
         : `Waiting for the first report${deadline ? `, due by ${when(deadline)}` : ""}`,
-    paused: () =>
-      monitor.paused_until ? `Paused until ${when(monitor.paused_until)}` : `Paused since ${since}`,
+    paused: () => {
+      const entry = monitor.entry?.status ?? "enabled";
+      if (entry !== "enabled") return `Paused since ${since}: ${entry} in its scheduler`;
+      return monitor.paused_until
+        ? `Paused until ${when(monitor.paused_until)}`
+        : `Paused since ${since}`;
+    },
     up: () => `Up since ${since}`,
   };
   return known[monitor.health as Health]?.() ?? `${capitalize(monitor.health)} since ${since}`;

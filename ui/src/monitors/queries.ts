@@ -45,6 +45,14 @@ export function monitorCountQuery() {
   });
 }
 
+export function sourcesQuery() {
+  return queryOptions({
+    queryKey: [MONITORS, "sources"],
+    queryFn: ({ signal }) => unwrap(api.GET("/api/v1/sources", { signal })),
+    refetchInterval: POLL_INTERVAL_MS,
+  });
+}
+
 export function monitorQuery(ref: string) {
   return queryOptions({
     queryKey: [MONITORS, "one", ref],

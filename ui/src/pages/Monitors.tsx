@@ -16,7 +16,8 @@ import { MonitorBulkBar } from "../monitors/MonitorBulkBar";
 import { MonitorRows } from "../monitors/MonitorRows";
 import { MonitorToolbar } from "../monitors/MonitorToolbar";
 import "../monitors/monitors.css";
-import { monitorChunks, monitorCountQuery } from "../monitors/queries";
+import { monitorChunks, monitorCountQuery, sourcesQuery } from "../monitors/queries";
+import { countsOfGroup, SourceGroups } from "../monitors/SourceGroups";
 
 /** The monitor list, with filters and bulk actions. */
 export default function Monitors() {
@@ -28,6 +29,7 @@ export default function Monitors() {
   const list = useChunks(monitorChunks(toQuery(filter)));
   const selection = useSelection(list);
   const counts = useQuery(monitorCountQuery());
+  const sources = useQuery(sourcesQuery()).data?.items ?? [];
   const all =
     counts.data &&
     Object.values(counts.data).reduce((sum: number, value: number) => sum + value, 0);
@@ -53,11 +55,21 @@ export default function Monitors() {
           </Guarded>
         </div>
       </div>
+      <SourceGroups
+        sources={sources}
+        total={counts.data}
+        selected={filter.source}
+        onSelect={(source) => change({ source })}
+      />
       {none && !filtered ? (
         <FirstMonitor />
       ) : (
         <>
-          <MonitorToolbar filter={filter} counts={counts.data} change={change} />
+          <MonitorToolbar
+            filter={filter}
+            counts={countsOfGroup(filter.source, sources, counts.data)}
+            change={change}
+          />
           {list.error && list.count === 0 ? (
             <ErrorNote error={list.error} retry={list.retry} />
           ) : (
