@@ -11,6 +11,7 @@ from tocsin.services.jobs.parameter_patterns import matches, pattern_problem
 from tocsin.services.jobs.pattern_syntax import compile_pattern
 
 CHARACTERS = "aAbkK\u212as\u017f0_ -]^:&éÉ\u03c3ςΣßẞ漢٣"
+MANY = CHARACTERS + "".join(map(chr, range(0x400, 0x500)))
 ESCAPES = [
     *(r"\w", r"\W", r"\d", r"\D", r"\s", r"\S", r"\pL", r"\PL", r"\p{Lu}", r"\P{Lu}", r"\p{Greek}"),
     *(r"\p{gc!=Ll}", r"\P{gc!=Ll}", r"\x41", r"\x{3c3}", r"\u00e9", r"\-", r"\]", r"\q"),
@@ -65,4 +66,7 @@ def test_a_reduced_pattern_accepts_what_the_original_accepts(seed):
             value = "".join(rng.choices(CHARACTERS, k=rng.choice([0, 1, 1, 1, 2, 2, 3, 5])))
             assert matches(pattern, value) == oracle(value), (pattern, value)
             outcomes.add(oracle(value))
+        assert matches(f"(?:{pattern}).*", MANY) == compile_pattern(rf"\A(?:{original})")(MANY), (
+            pattern
+        )
     assert outcomes == {True, False, "invalid"}

@@ -27,6 +27,9 @@ _OPERATORS: Mapping[str, Callable[[set[str], set[str]], set[str]]] = {
     "--": operator.sub,
     "~~": operator.xor,
 }
+_FEW = 200
+"""To list more characters takes longer than to compile a whole Unicode class."""
+
 _CASED_LIMIT = 0x1F000
 """No character from here on has an upper or lower case."""
 
@@ -80,29 +83,31 @@ def _find_class_end(pattern: str, start: int) -> int:
 
 def select_characters(part: Part, characters: Set[str]) -> set[str]:
     """Return those of the characters that a valid part matches."""
-    spellings = {character: {character} for character in characters}
-    if part.ignore_case:
-        for character, cases in spellings.items():
-            folded = character.casefold()
-            cases.update(
-                other
-                for other in _list_cases().get(folded, ())
-                if part.unicode or (other.isascii() and character.isascii())
-            )
     if part.text == ".":
         return set(characters)
+    alphabet = _Alphabet(characters, {})
+    for character in characters if part.ignore_case else ():
+        cases = set(_list_cases().get(character.casefold(), ()))
+        if not part.unicode:
+            cases = {other for other in cases if other.isascii() and character.isascii()}
+        if cases:
+            alphabet.cases[character] = cases
     if part.text[0] != "[":
-        return _select_item(part.text, spellings)
+        return _select_item(part.text, alphabet)
     # The first token is an opening even in `[:alpha:]`, which is no named class out here.
     opening = next(_TOKEN.finditer(part.text))[0]
-    return _select_class(opening, _CLASS_TOKEN.finditer(part.text, len(opening)), spellings)
+    return _select_class(opening, _CLASS_TOKEN.finditer(part.text, len(opening)), alphabet)
 
 
-def _select_class(
-    opening: str, tokens: Iterator[re.Match[str]], spellings: Mapping[str, Set[str]]
-) -> set[str]:
+class _Alphabet(NamedTuple):
+    characters: Set[str]
+    cases: dict[str, set[str]]
+    """All cases of the characters that have several, if case is ignored."""
+
+
+def _select_class(opening: str, tokens: Iterator[re.Match[str]], alphabet: _Alphabet) -> set[str]:
     left: set[str] = set()
-    right = spellings.keys() & set(opening.lstrip("[^"))
+    right = set(opening.lstrip("[^")).intersection(alphabet.characters)
     combine: Callable[[set[str], set[str]], set[str]] = operator.or_
     for token in tokens:
         if token[0] == "]":
@@ -110,24 +115,31 @@ def _select_class(
         if token[0] in _OPERATORS:
             left, right, combine = combine(left, right), set(), _OPERATORS[token[0]]
         elif token["opening"]:
-            right |= _select_class(token[0], tokens, spellings)
+            right |= _select_class(token[0], tokens, alphabet)
         else:
-            right |= _select_item(token[0], spellings)
+            right |= _select_item(token[0], alphabet)
     selected = combine(left, right)
-    return spellings.keys() - selected if opening.startswith("[^") else selected
+    return set(alphabet.characters) - selected if opening.startswith("[^") else selected
 
 
-def _select_item(item: str, spellings: Mapping[str, Set[str]]) -> set[str]:
-    """Evaluate a character, a range or a named class for the keys, each with its other cases."""
-    candidates = set().union(*spellings.values())
-    if len(item) == 1 or (len(item) == 3 and item[1] == "-" and item[0] != "\\"):
-        members = {other for other in candidates if item[0] <= other <= item[-1]}
+def _select_item(item: str, alphabet: _Alphabet) -> set[str]:
+    """Evaluate a character, a range or a named class."""
+    candidates = set(alphabet.characters).union(*alphabet.cases.values())
+    if len(item) == 1:
+        members = candidates & {item}
+    elif len(item) == 3 and item[1] == "-" and item[0] != "\\":
+        members = {other for other in candidates if item[0] <= other <= item[2]}
     else:
-        members = set(filter(compile_pattern(f"[{write_class(candidates)}&&{item}]"), candidates))
+        among = write_class(candidates) if len(candidates) <= _FEW else r"\s\S"
+        members = set(filter(compile_pattern(f"[{among}&&{item}]"), candidates))
     # A negated class excludes every case of what it names.
-    if item.startswith((r"\P", "[:^")) != ("!=" in item):
-        return {character for character, cases in spellings.items() if cases <= members}
-    return {character for character, cases in spellings.items() if cases & members}
+    is_negated = item.startswith((r"\P", "[:^")) != ("!=" in item)
+    by_case = {
+        character
+        for character, cases in alphabet.cases.items()
+        if (cases <= members if is_negated else cases & members)
+    }
+    return members.intersection(alphabet.characters).difference(alphabet.cases) | by_case
 
 
 @cache
