@@ -12,6 +12,13 @@ import tocsin
 
 SOURCE = Path(tocsin.__file__).parent
 
+UI = SOURCE.parents[1] / "ui" / "src"
+
+_LITERAL = re.compile(
+    r"(?:[=(,:!&|?\[]|=>|return)\s*/((?![*/>])(?:\[(?:[^\]\\\n]|\\.)*\]|[^/\[\\\n]|\\.)+)/([a-z]*)(?=[.,;)\]\s])"
+)
+_SPELLINGS = ((r"\(\?<(?=\w)", "(?P<"), (r"\\p\{\w+\}", r"\\w"), (r"\[\^\]", r"[\\s\\S]"))
+
 METHODS = {
     "match": "match",
     "fullmatch": "fullmatch",
@@ -85,6 +92,19 @@ def find_expressions() -> Inventory:
                 Expression(f"{name}:{call.lineno}", pattern, method) for method in sorted(methods)
             ]
     return inventory
+
+
+def find_browser_expressions() -> list[Expression]:
+    """Return the literals of the web UI. Browsers backtrack as Python does."""
+    found = []
+    for path in sorted(UI.rglob("*.ts*")):
+        if ".test." not in path.name:
+            for source, letters in _LITERAL.findall(path.read_text()):
+                for theirs, ours in _SPELLINGS:
+                    source = re.sub(theirs, ours, source)  # noqa: PLW2901
+                flags = sum(re.RegexFlag[letter.upper()] for letter in letters if letter in "ims")
+                found.append(Expression(path.name, re.compile(source, flags), "findall"))
+    return found
 
 
 def _is_call_of_re(node: ast.AST) -> bool:

@@ -102,9 +102,9 @@ def instrument(read: Callable[[bytes], None], samples: Sequence[bytes]) -> None:
 def fuzz(name: str, seconds: int, inputs: Sequence[str]) -> None:
     structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.plain_traceback
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR))
-    sys.addaudithook(forbid_network)
     read, samples = load_api() if name == API else load_reader(name)
     instrument(read, samples)
+    sys.addaudithook(forbid_network)
     corpus = FOLDER / name
     corpus.mkdir(parents=True, exist_ok=True)
     for number, sample in enumerate(samples):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.inputs.growth import find_growth_up_to
+from tests.inputs.growth import find_growth, find_growth_up_to
 from tests.inputs.readers import READERS
 from tests.inputs.stretching import stretch
 from tests.support import scale
@@ -28,8 +28,11 @@ def test_the_work_of_a_parser_grows_with_the_text(name):
     for sample in reader.samples:
         reader.parse(sample)
     for text in choose_texts(reader):
+        length = choose_length(reader, text)
         try:
-            fault = find_growth_up_to(reader, text, choose_length(reader, text), floor=FLOOR)
+            fault = find_growth_up_to(reader, text, length, floor=FLOOR)
+            if fault and length < reader.limit:  # The short text may have been refused early.
+                fault = find_growth(reader, text, length, floor=0)
         except Exception as error:
             fault = repr(error)[:200]
         if fault:

@@ -5,7 +5,7 @@ import re
 import pytest
 
 from tests.inputs.backtracking import derive_texts
-from tests.inputs.expressions import Expression, find_expressions
+from tests.inputs.expressions import Expression, find_browser_expressions, find_expressions
 from tests.inputs.growth import find_growth
 from tests.support import scale
 from tocsin.domain import formats
@@ -70,6 +70,13 @@ def test_every_regular_expression_takes_linear_time():
     faults = list(filter(None, map(find_fault, [*inventory.expressions, *examples])))
 
     assert not faults, "\n".join(faults)
+
+
+@pytest.mark.filterwarnings("ignore:Possible nested set")
+def test_every_regular_expression_of_the_web_ui_takes_linear_time():
+    expressions = find_browser_expressions()
+    assert len(expressions) > 50
+    assert not list(filter(None, map(find_fault, expressions)))
 
 
 @pytest.mark.exhaustive

@@ -9,7 +9,7 @@ export function parentToText(parent: Parent): string {
 }
 
 export function parentFromText(text: string): Parent {
-  const [, prefix, monitor = ""] = /^(monitor|missed):\s*(.*)$/.exec(text.trim()) ?? [];
+  const [, prefix, monitor = ""] = /^(monitor|missed):\s*(?!\s)(.*)$/.exec(text.trim()) ?? [];
   if (!prefix) return text.trim();
   return { monitor, on: prefix === "missed" ? "missed" : "succeeded" };
 }

@@ -60,7 +60,7 @@ export function suggestName(text: string): string {
     .replace(/[^a-z0-9._-]+/g, "-")
     .replace(/^[._-]+/, "")
     .slice(0, 100)
-    .replace(/-+$/, "");
+    .replace(/(^|[^-])-+$/, "$1");
 }
 
 /** The name of a resource. It is hidden while editing, unless the resource can be renamed. */

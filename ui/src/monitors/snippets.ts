@@ -250,5 +250,5 @@ function cronJobName(name: string): string {
   return name
     .replaceAll(/[^a-z0-9-]/g, "-")
     .slice(0, 52)
-    .replace(/-+$/, "");
+    .replace(/(^|[^-])-+$/, "$1");
 }
