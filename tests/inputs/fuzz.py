@@ -11,23 +11,20 @@ import subprocess
 import sys
 import threading
 from collections.abc import Callable, Sequence
-from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from types import FrameType, FunctionType
-from urllib.parse import parse_qsl, urlencode
 
 import atheris
 import structlog
 
 from tests.inputs.expressions import SOURCE
-from tests.inputs.readers import READERS
-from tests.inputs.server import Server
+from tests.inputs.fuzz_api import ApiTarget
+from tests.inputs.readers import READERS, Reader
 
 FOLDER = Path(".tools/fuzz")
 API = "api"
 SLOW_SECONDS = 20
-
-Target = tuple[Callable[[bytes], None], Sequence[bytes]]
 
 
 def forbid_network(event: str, _: object) -> None:
@@ -36,48 +33,8 @@ def forbid_network(event: str, _: object) -> None:
         raise PermissionError("the fuzzer uses no network")
 
 
-def load_reader(name: str) -> Target:
-    reader = READERS[name]
-    return (
-        lambda data: reader(data.decode(errors="replace")[: reader.limit]),
-        [sample.encode() for sample in reader.samples],
-    )
-
-
-def load_api() -> Target:
-    """An input is one byte that selects the request, a line with the query, and the body."""
-    server = Server()
-    # These would end the key's access, or remove what the other requests need.
-    operations = [(method, path) for method, path in server.list_operations() if method != "delete"]
-    requests = [request for operation in operations for request in server.prepare(*operation)]
-    requests += server.prepare_undocumented()
-
-    def send(data: bytes) -> None:
-        if data:
-            query, _, body = data[1:].partition(b"\n")
-            request = requests[data[0] % len(requests)]
-            server.send(
-                replace(request, query=dict(parse_qsl(query.decode(errors="replace")))), body
-            )
-
-    def list_parameters(request) -> bytes:
-        operation = server.document["paths"].get(request.path, {}).get(request.method, {})
-        examples = {
-            parameter["name"]: value
-            for parameter in operation.get("parameters", ())
-            if parameter["in"] == "query"
-            for value in (
-                parameter["schema"].get("default"),
-                *parameter["schema"].get("examples", ()),
-            )
-            if value is not None
-        }
-        return urlencode(examples | request.query).encode()
-
-    return send, [
-        bytes([number]) + list_parameters(request) + b"\n" + request.content
-        for number, request in enumerate(requests)
-    ]
+def read_text(reader: Reader, data: bytes) -> None:
+    reader(data.decode(errors="replace")[: reader.limit])
 
 
 def instrument(read: Callable[[bytes], None], samples: Sequence[bytes]) -> None:
@@ -102,7 +59,12 @@ def instrument(read: Callable[[bytes], None], samples: Sequence[bytes]) -> None:
 def fuzz(name: str, seconds: int, inputs: Sequence[str]) -> None:
     structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.plain_traceback
     structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.ERROR))
-    read, samples = load_api() if name == API else load_reader(name)
+    if name == API:
+        api = ApiTarget()
+        read, samples, mutate = api.read, api.samples, api.mutate
+    else:
+        read, mutate = partial(read_text, READERS[name]), None
+        samples = [sample.encode() for sample in READERS[name].samples]
     instrument(read, samples)
     sys.addaudithook(forbid_network)
     corpus = FOLDER / name
@@ -114,10 +76,8 @@ def fuzz(name: str, seconds: int, inputs: Sequence[str]) -> None:
         f"-timeout={SLOW_SECONDS}",
         f"-artifact_prefix={corpus}-",
     ]
-    atheris.Setup(
-        [sys.argv[0], *options, "-verbosity=0", "-print_final_stats=1", *(inputs or [str(corpus)])],
-        read,
-    )
+    options += ["-max_len=8192", "-len_control=0", "-verbosity=0", "-print_final_stats=1"]
+    atheris.Setup([sys.argv[0], *options, *(inputs or [str(corpus)])], read, custom_mutator=mutate)
     atheris.Fuzz()
 
 

@@ -51,7 +51,7 @@ def list_places(
         return
     kinds = {str: "string", list: "array", dict: "object"}
     kind = schema.get("type") or kinds.get(type(value), "object")
-    if kind not in kinds.values():
+    if kind == "null":
         return
     if kinds.get(type(value)) != kind:
         value = None
@@ -90,6 +90,8 @@ def list_text_shapes(place: Place) -> list[Stretch]:
 def list_shapes(place: Place) -> list[Shape]:
     """Return valid and nearly valid ways to grow, the most telling first."""
     schema = place.schema
+    if schema["type"] in {"boolean", "integer", "number"}:
+        return []
     if schema["type"] == "string":
         limit = min(schema.get("maxLength", 300_000), 300_000)
         return [

@@ -178,3 +178,27 @@ UNDOCUMENTED = {
     },
 }
 """What is posted to routes that the document leaves out."""
+
+_NUMBERS = (0, -1, 0.5, 1e308, -1e308, 2**31, 2**53, 2**63, 2**64 - 1, -(2**63))
+_TEXTS = (
+    *(
+        "",
+        " ",
+        "²",
+        "٣",
+        "\u2028",
+        "İß",
+        "9" * 30,
+        "9" * 5_000,
+        "1e999",
+        "nan",
+        "-1",
+        "0s",
+        "36525d",
+    ),
+    *("0001-01-01", "9999-12-31", "0001-01-01T00:00:00+23:59", "9999-12-31T23:59:60-23:59"),
+    *("1970-01-01T00:00:00Z", "http://[", "http://a:99999", "https://xn--", "../", "***"),
+)
+ODD_PARAMETERS = (*_NUMBERS, *_TEXTS)
+ODD_VALUES = (None, True, [], {}, [None], [[]], [{}], {"": None}, *ODD_PARAMETERS)
+"""Values at the edges of numbers, dates, Unicode and URLs."""

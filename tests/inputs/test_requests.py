@@ -8,8 +8,11 @@ import json
 from dataclasses import replace
 from urllib.parse import quote
 
+import pytest
+
 from tests.inputs.growth import find_growth_up_to
 from tests.inputs.places import ANY_TEXT, Place, list_places, list_shapes, list_text_shapes, put
+from tests.inputs.samples import ODD_PARAMETERS, ODD_VALUES
 from tests.support import scale
 
 FLOOR = 0.02
@@ -20,7 +23,8 @@ MAX_HEAD = 20_000
 
 
 def list_requests(server):
-    for method, path in server.list_operations():
+    # Batches and polls come last, because their thousands of jobs would slow down other requests.
+    for method, path in sorted(server.list_operations(), key=lambda named: ":batch" in named[1]):
         if schema := server.body_schema(method, path):
             yield schema, server.prepare(method, path)
     for request in server.prepare_undocumented():
@@ -118,5 +122,42 @@ def test_the_work_on_a_parameter_grows_with_its_size(server):
                     fault = repr(error)[:200]
                 if fault:
                     faults.append(f"{method} {path} {parameter['name']}: {make}: {fault}")
+
+    assert not faults, "\n".join(faults)
+
+
+@pytest.mark.exhaustive
+def test_no_odd_value_causes_a_server_error(server):
+    faults, seen = [], set()
+
+    def send(label, request, content=None):
+        try:
+            server.send(request, content)
+        except AssertionError:
+            faults.append(f"{request.method} {request.path} {label:.100}")
+
+    for method, path in server.list_operations():
+        parameters = server.document["paths"][path][method].get("parameters", ())
+        for parameter in parameters:
+            if (
+                key := (
+                    parameter["name"],
+                    path if parameter["in"] == "query" else path.partition("{")[0],
+                )
+            ) not in seen:
+                seen.add(key)
+                request = server.prepare(method, path)[-1]
+                for value in map(str, ODD_PARAMETERS):
+                    send(f"{parameter['name']}={value}", with_parameter(request, parameter, value))
+    for schema, requests in list_requests(server):
+        for request, place in choose_places(server, schema, requests):
+            if place.path and (key := (place.name.split()[0], place.value is None)) not in seen:
+                seen.add(key)
+                for text in map(json.dumps, ODD_VALUES):
+                    send(
+                        f"{place.path}={text}",
+                        request,
+                        put(request.body, place.path, text).encode(),
+                    )
 
     assert not faults, "\n".join(faults)
