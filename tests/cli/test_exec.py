@@ -56,15 +56,13 @@ def test_a_schedule_defines_the_monitor(lab: Lab) -> None:
 
 
 def test_a_refused_schedule_does_not_cost_the_report(lab: Lab) -> None:
-    odd = problem(422, "The request is not valid", ("monitor.schedule.cron", "has 4 fields"))
-    lab.api.on("POST", REPORTS, odd, {"health": "up"}, status=202)
+    warning = "monitor.schedule.cron: has 4 fields"
+    refused = {"health": "up", "ignored_fields": ["monitor.schedule"], "warning": warning}
+    lab.api.on("POST", REPORTS, refused, {"health": "up"}, status=202)
     done = lab.run("true", options=("--cron", "0 2 * *"))
     assert done.returncode == 0
-    assert done.stderr.decode() == (
-        f"tocsin exec: nightly: {lab.api.url} refused it: monitor.schedule.cron: has 4 fields\n"
-    )
-    assert lab.said == ["started", "started", "succeeded"]
-    assert "monitor" not in lab.reports[1]
+    assert done.stderr.decode() == f"tocsin exec: nightly: {warning}\n"
+    assert lab.said == ["started", "succeeded"]
 
 
 def test_the_last_of_a_long_output_is_reported(lab: Lab) -> None:

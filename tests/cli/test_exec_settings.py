@@ -83,3 +83,15 @@ def test_a_warning_that_cannot_be_recorded_is_left_to_the_history(node, run, tmp
     (tmp_path / "state").touch()
     assert run("homeless", "--every", "5m") == ""
     assert REASON in node.get("/monitors/homeless/reports")["items"][-1]["error"]
+
+
+@pytest.mark.parametrize(
+    ("name", "cron", "reason"),
+    [("weekly", "0 0 * * saturday", "write 0 0 * * SAT"), ("SendMail", "0 0 * * *", "to sendmail")],
+)
+def test_a_refused_definition_or_name_is_warned_about_and_keeps_the_run(
+    node, run, name, cron, reason
+):
+    assert reason in run(name, "--cron", cron)
+    reports = node.get(f"/monitors/{name.lower()}/reports")["items"]
+    assert [report["status"] for report in reports] == ["failed", "started"]

@@ -14,7 +14,7 @@ import pytest
 
 from tests.support.process import KEY, WAIT_TIMEOUT, Tocsin, wait_until
 from tocsin import Client, monitored
-from tocsin.client import backlog
+from tocsin.client import backlog, reporting
 
 
 @pytest.fixture(scope="module", autouse=True)
@@ -153,14 +153,18 @@ tocsin.monitored("script", cron="0 2 * * *")(print)("done")
     ]
 
 
-@pytest.mark.parametrize(("name", "cron"), [("invalid", "0 2 *"), ("foreign", "0 2 * * *")])
-def test_rejected_settings_do_not_cost_the_report(node, admin, caplog, name, cron):
+@pytest.mark.parametrize(
+    ("name", "cron", "reason"),
+    [("invalid", "0 2 *", "monitor.schedule.cron: "), ("foreign", "0 2 * * *", "another key")],
+)
+def test_rejected_settings_do_not_cost_the_report(node, admin, caplog, name, cron, reason):
     admin.monitors.report(name, "log", monitor={})
     with pytest.raises(ZeroDivisionError):
         monitored(name, cron=cron)(divmod)(1, 0)
     assert [one["status"] for one in reports(node, name)] == ["log", "started", "failed"]
     (warning,) = [one.getMessage() for one in caplog.records if one.name == "tocsin.client"]
-    assert warning.startswith(f"the server ignored the settings of the monitor {name}: ")
+    assert warning.startswith("the server ignored ")
+    assert reason in warning
 
 
 class Network(httpx.HTTPTransport):
@@ -266,3 +270,42 @@ def test_the_function_runs_if_no_thread_can_start(monkeypatch, caplog):
     monkeypatch.setattr(threading.Thread, "start", refuse)
     assert monitored("crowded")(abs)(-2) == 2
     assert "nothing is reported to the monitor crowded" in caplog.text
+
+
+def test_a_long_function_sends_heartbeats(node, monkeypatch):
+    monkeypatch.setattr("tocsin.client.reporting.HEARTBEAT_INTERVAL", 0.01, raising=False)
+
+    def statuses():
+        found = node.client.get("/api/v1/monitors/long/reports").json().get("items", [])
+        return [report["status"] for report in reversed(found)]
+
+    monitored("long", stale_after="70s")(wait_until)(lambda: len(statuses()) > 2, "heartbeats")
+    start, *heartbeats, end = statuses()
+    assert (start, set(heartbeats), end) == ("started", {"heartbeat"}, "succeeded")
+
+
+@pytest.mark.parametrize(
+    ("stale_after", "seconds"),
+    [(None, 60), ("70s", 35), ("1m30s", 45), (10, 5), ("20", 10), ("1h", 60), ("x", 60), (0, 5)],
+)
+def test_heartbeats_come_twice_within_a_short_stale_after(stale_after, seconds):
+    assert reporting.heartbeat_interval(stale_after) == seconds
+
+
+def test_a_refused_schedule_still_creates_the_monitor(admin, caplog):
+    with pytest.raises(ZeroDivisionError):
+        monitored("weekly", cron="0 0 * * saturday")(divmod)(1, 0)
+    assert admin.monitors.get("weekly").health == "down"
+    (warning,) = [record for record in caplog.records if record.name == "tocsin.client"]
+    assert "write 0 0 * * SAT" in warning.getMessage()
+
+
+@pytest.mark.parametrize(
+    ("name", "monitor"), [("shop.tasks.SendMail", "shop.tasks.sendmail"), ("shop/a", "shop-a")]
+)
+def test_an_invalid_name_is_logged_at_once_and_keeps_its_runs(admin, caplog, name, monitor):
+    divide = monitored(name)(divmod)
+    assert f"{name!r} is not a valid name" in caplog.text
+    with pytest.raises(ZeroDivisionError):
+        divide(1, 0)
+    assert admin.monitors.get(monitor).health == "down"

@@ -81,6 +81,8 @@ _CLOSED: Mapping[Closing, str] = {
     Closing.DELETED: "Closed, deleted",
     Closing.PAUSED: "Closed, paused",
     Closing.EXPIRED: "Closed, expired",
+    Closing.RESCHEDULED: "Closed, schedule changed",
+    Closing.CLOCK_RESET: "Closed, clock corrected",
 }
 
 
@@ -378,7 +380,7 @@ def _summarize_incident(notice: Notification) -> str:
     count = incident.down_count or incident.subject_count
     if not incident.down_count:
         # Neither count a paused job as recovered, nor a recovered one as paused.
-        set_aside = incident.closing in {Closing.PAUSED, Closing.DELETED}
+        set_aside = incident.closing is not None and incident.closing.sets_aside
         alike = [one for one in down if one.set_aside is set_aside] or down
         down, count = alike, count - len(down) + len(alike)
     text = get_status_label(notice)

@@ -12,7 +12,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from ._sync.client import Client
-from .errors import Conflict, Invalid, NotFound, Refused, Unreachable
+from .errors import Conflict, NotFound, Refused, Unreachable
 from .log import log, warn_once
 
 MAX_REPORTS = 500
@@ -76,11 +76,9 @@ class Report:
             self._send(client, self.definition or None)
         except NotFound:
             self._send(client, self.definition)
-        except (Invalid, Conflict) as error:
-            if not self.definition:
-                raise
+        except Conflict as error:
             if error.code != "conflict":  # With this code, the server has stored the report.
-                self._send(client, None)
+                raise
             warn_once(server, f"the server ignored the settings of the monitor {name}: {error}")
 
     def _send(self, client: Client, definition: Mapping[str, Any] | None) -> None:

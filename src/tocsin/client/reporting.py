@@ -2,21 +2,23 @@
 
 import inspect
 import os
+import re
 import threading
 import time
 import traceback
 import uuid
 from collections.abc import Awaitable, Callable, Mapping
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from contextlib import suppress
 from functools import partial, wraps
 from typing import Any, ParamSpec, TypeVar, Unpack, cast
 
 from ._sync.client import Client
 from .backlog import Destination, Report, backlog
+from .celery_attempt import CeleryAttempt
 from .definitions import MonitorFields, monitor_of, sanitize_text
 from .found import find_server
-from .log import log
+from .log import log, warn_once
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -33,6 +35,14 @@ REPORT_TIMEOUT = 5.0
 Forking workers and serverless platforms end the process as soon as the function returns.
 """
 
+HEARTBEAT_INTERVAL = 60.0
+"""Seconds between two heartbeats, unless ``stale_after`` needs more of them."""
+
+MIN_HEARTBEAT_INTERVAL = 5.0
+
+_NAME = re.compile(r"[a-z0-9][a-z0-9._-]{0,99}")
+_SHORT_DURATION = re.compile(r"(?:(\d+)m)?\s*(?:(\d+(?:\.\d+)?)s?)?")
+
 
 def monitored(
     name: str, *, client: Client | None = None, **monitor: Unpack[MonitorFields]
@@ -46,13 +56,19 @@ def monitored(
 
     The function starts without waiting for the server. Reporting errors are never raised, only
     logged as warnings to ``tocsin.client``. During an outage of the server, a thread retries the
-    reports while the process lives. Coroutine functions are supported.
+    reports while the process lives. Coroutine functions are supported. In a Celery task, the
+    attempts are one run, and only the last has a result.
     """
     if callable(cast("object", name)):
         raise TypeError('name the monitor: @monitored("nightly-import")')
     if client is not None and inspect.iscoroutinefunction(client.request):
         raise TypeError("client must be a Client, also around coroutines: a thread reports")
     definition = monitor_of(monitor)
+    if not _NAME.fullmatch(name):
+        # An exception would keep the program from starting.
+        accepted = "up to 100 lowercase letters, digits, dots, hyphens and underscores"
+        warn_once("", f"{name!r} is not a valid name for a monitor; use {accepted}")
+        name = name.replace("/", "-")  # The server corrects the rest, but a path cannot hold this.
 
     def decorate(function: Callable[P, R]) -> Callable[P, R]:
         if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
@@ -103,14 +119,24 @@ def generator_error(result: object) -> TypeError | None:
     return None
 
 
+def heartbeat_interval(stale_after: object) -> float:
+    """Return the seconds between heartbeats: at most half of a monitor's ``stale_after``."""
+    found = _SHORT_DURATION.fullmatch(str(stale_after))
+    if found is None:
+        return HEARTBEAT_INTERVAL
+    seconds = 60 * int(found[1] or 0) + float(found[2] or 0)
+    return min(HEARTBEAT_INTERVAL, max(seconds / 2, MIN_HEARTBEAT_INTERVAL))
+
+
 class _MonitoredRun:
-    """One call of a function, with a thread that reports its start and then its end."""
+    """One call of a function, with a thread that reports its start, heartbeats and end."""
 
     def __init__(self, name: str, definition: Mapping[str, Any], client: Client | None) -> None:
         if client is None and not os.environ.get("TOCSIN_SERVER"):
             client = next(reversed(embedded_clients), None)
         self._name, self._definition, self._client = name, definition, client
-        self._id = str(uuid.uuid4())
+        self._attempt = CeleryAttempt.find(name)
+        self._id = str(uuid.uuid4()) if self._attempt is None else self._attempt.run_id
         self._began, self._began_at = time.monotonic(), time.time()
         self._end: Future[tuple[float, dict[str, Any]]] = Future()
         self._released = threading.Event()
@@ -124,7 +150,9 @@ class _MonitoredRun:
 
     def end(self, error: BaseException | None) -> None:
         took = round(time.monotonic() - self._began, 3)
-        self._end.set_result((time.time(), {"took": took, **_build_end_report(error)}))
+        self._end.set_result(
+            (time.time(), {"took": took, **_build_end_report(error, self._attempt)})
+        )
 
     async def report_awaited(self, function: Callable[[], Awaitable[R]]) -> R:
         """Await a function, and report its end."""
@@ -177,6 +205,11 @@ class _MonitoredRun:
         build = partial(Report, destination=destination, definition=self._definition, run=self._id)
         start = build(status="started", at=self._began_at, details={})
         send(start)
+        interval = heartbeat_interval(self._definition.get("stale_after"))
+        while not wait([self._end], interval).done:
+            if not backlog.has_reports(destination):
+                with suppress(Exception):  # The next heartbeat replaces a lost one.
+                    client.monitors.report(self._name, "heartbeat", run=self._id)
         at, details = self._end.result()
         end = build(status=details.pop("status"), at=at, details=details)
         backlog.remove(start)  # The end has the duration, and must not wait behind its own start.
@@ -185,11 +218,16 @@ class _MonitoredRun:
             log.warning(message, end.status, self._name, reason)
 
 
-def _build_end_report(error: BaseException | None) -> dict[str, Any]:
-    if error is None or (isinstance(error, SystemExit) and not error.code):
+def _build_end_report(error: BaseException | None, attempt: CeleryAttempt | None) -> dict[str, Any]:
+    if (
+        error is None
+        or (isinstance(error, SystemExit) and not error.code)
+        or (attempt is not None and attempt.is_ignored(error))
+    ):
         return {"status": "succeeded"}
     return {
         "status": "failed",
+        "will_retry": attempt is not None and attempt.will_retry(error),
         "error": sanitize_text("".join(traceback.format_exception_only(error))).strip()[:1_000],
         "message": sanitize_text("".join(traceback.format_exception(error)))[-100_000:],
     }

@@ -86,3 +86,36 @@ async def test_an_edit_does_not_count_the_time_of_a_pause(api):
     await api.ask("POST", f"{SYNC}/resume")
     found = await edit(api, NOW + DAY + MINUTE, {"every": "2h"})
     assert found["due_at"] == format_instant(NOW + DAY + 2 * HOUR)
+
+
+async def send_old(api, status, age, **fields):
+    return await send(api, status, at=format_instant(api.clock.now - age), **fields)
+
+
+@pytest.mark.parametrize("by_person", [True, False])
+async def test_an_interval_counts_from_a_run_before_the_creation(api, by_person):
+    definition = {"schedule": {"every": "24h"}}
+    if by_person:
+        await ping_url(api, **definition)
+    found = await send_old(api, "succeeded", 20 * HOUR, monitor=definition)
+    assert found["due_at"] == format_instant(NOW + 4 * HOUR)
+
+
+@pytest.mark.parametrize(("ages", "health"), [([30], "down"), ([54, 30], "down"), ([30, 6], "up")])
+async def test_a_backlog_that_creates_a_monitor_shows_a_miss_once_it_is_delivered(
+    api, ages, health
+):
+    api.clock.now = DUE + 6 * HOUR
+    for age in ages:
+        await send_old(api, "succeeded", age * HOUR, monitor={"schedule": NIGHTLY})
+        assert (await wait_until(api, api.clock.now + 50 * SECOND))["health"] != "down"
+    assert (await wait_until(api, api.clock.now + MINUTE))["health"] == health
+
+
+async def test_an_old_run_does_not_bring_back_the_time_of_a_pause(api):
+    await ping_url(api, schedule={"every": "1h"})
+    await api.ask("POST", f"{SYNC}/pause")
+    api.clock.now += DAY
+    await api.ask("POST", f"{SYNC}/resume")
+    found = await send_old(api, "succeeded", 2 * DAY)
+    assert found["due_at"] == format_instant(NOW + DAY + HOUR)

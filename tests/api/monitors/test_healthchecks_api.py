@@ -371,6 +371,12 @@ async def test_channels_are_listed_and_assigned(api: Api) -> None:
         assert changed["channels"] == shown
 
 
+async def test_the_slash_is_optional_except_for_the_channels_of_version_1(api: Api) -> None:
+    for path in ("/api/v1/badges", "/api/v3/badges", "/api/v2/channels", "/api/v3/channels"):
+        assert await ask(api, "GET", path) == await ask(api, "GET", f"{path}/")
+    assert "items" in await api.get("/api/v1/channels")
+
+
 async def test_badges_are_listed_where_they_are_public(api: Api) -> None:
     assert await ask(api, "GET", "/api/v3/badges/") == {"badges": {}}
     async with serving(InMemory(), public_status=("default",)) as public:
@@ -433,7 +439,8 @@ async def test_a_limited_key_cannot_take_the_slug_of_another_team(keyed):
         assert renamed.status_code == 409
     async with await keyed.of(role="operator", actions=["ping"]) as client:
         report = {"status": "started", "monitor": {"slug": "pay"}}
-        assert (await client.post("/api/v1/monitors/x/reports", json=report)).status_code == 409
+        response = await client.post("/api/v1/monitors/x/reports", json=report)
+        assert response.json()["ignored_fields"] == ["monitor.slug"]
     assert len((await ask(keyed.api, "GET", f"{ALL}?slug=pay"))["checks"]) == 1
 
 

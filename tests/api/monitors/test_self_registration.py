@@ -305,7 +305,6 @@ async def test_a_clock_without_a_zone_raises_no_alarm(api: Api, one: str) -> Non
         ({**WHO, "job_name": " "}, "job_name"),
         ({**WHO, "job_name": {"a": 1}}, "job_name"),
         ({**WHO, "scheduler_id": "x" * 201}, "scheduler_id"),
-        ({**WHO, "cron": "every day"}, "schedule.cron"),
         ([], ""),
     ],
 )

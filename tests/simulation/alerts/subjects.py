@@ -167,6 +167,9 @@ class Monitor(Subject):
             self.dead_run_limit = min(self.dead_run_limit, self.stale_at.get(run, inf))
 
     def rescheduled(self, schedule, period):
+        # An interval counts from the last run, but the program keeps to multiples of its period.
+        if "every" in schedule and period - now() % period + 3 > self.definition.get("grace", 60):
+            self.misbehaved(period)
         super().rescheduled(schedule, period)
         self.starts = []
         if self._suspect_until > now():

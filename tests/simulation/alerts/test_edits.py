@@ -87,3 +87,22 @@ def test_a_job_that_a_rule_has_paused_stays_in_its_incident_when_it_is_edited():
         assert len(await world.open_incidents(namespace)) == 1
 
     assert world.run(run) == {}
+
+
+def test_an_incident_that_a_schedule_edit_closes_says_so():
+    world = World(0)
+    namespace, url = world.namespaces[0], "/api/v1/monitors/backup"
+    namespace.wants_recoveries = False  # The oracle does not know this monitor.
+
+    async def run():
+        await Scenario(world).save_channel(namespace, "ops", {})
+        await world.api(namespace, "PUT", url, {"schedule": {"every": 60}, "grace": 10})
+        await world.api(namespace, "POST", f"{url}/reports", {"status": "succeeded"})
+        await asyncio.sleep(70 + AT_ONCE)
+        await world.api(namespace, "PATCH", url, {"schedule": {"every": "1h"}})
+        await asyncio.sleep(AT_ONCE)
+        (incident,) = (await world.api(namespace, "GET", "/api/v1/incidents"))["items"]
+        assert incident["closing"] == "rescheduled"
+        assert "Closed, schedule changed: backup" in namespace.channels["ops"].bodies[-1]
+
+    assert world.run(run) == {}

@@ -89,6 +89,8 @@ export function closeReasonLabel(closing: string | null, kind?: SubjectOut["kind
     deleted: "closed on deletion",
     paused: kind === "component" ? "no longer checked" : "closed on pause",
     expired: "expired",
+    rescheduled: "closed on a schedule change",
+    clock_reset: "closed on a clock correction",
   };
   return labels[closing as Closing] ?? closing ?? "closed";
 }

@@ -4004,7 +4004,7 @@ export interface components {
          *     A recovery or a manual close sends a new message; other reasons only update existing messages.
          * @enum {string}
          */
-        Closing: "recovered" | "by_hand" | "deleted" | "paused" | "expired";
+        Closing: "recovered" | "by_hand" | "deleted" | "paused" | "expired" | "rescheduled" | "clock_reset";
         /**
          * ClusterOut
          * @description The cluster's status and its nodes, except nodes that stopped or had their lease revoked.
@@ -7297,6 +7297,11 @@ export interface components {
             updated_at: string;
             /** Version */
             version: number;
+            /**
+             * Warning
+             * @description After a report: why its definition or name was refused.
+             */
+            warning?: string;
         };
         /**
          * MonitorPage
@@ -8875,7 +8880,7 @@ export interface components {
              * @description Attached text, such as output. The last 100 kB are kept.
              */
             message?: string | null;
-            /** @description Creates the monitor if missing, and updates one that a report created. */
+            /** @description Creates the monitor if missing, and updates one that a report created. The report is stored even if this is invalid. */
             monitor?: components["schemas"]["ReportMonitorIn"] | null;
             /**
              * Run
@@ -8887,6 +8892,11 @@ export interface components {
              * @enum {string}
              */
             status: "started" | "succeeded" | "failed" | "heartbeat" | "log";
+            /**
+             * Will Retry
+             * @description The failed attempt is no result: it is logged, and its run goes on.
+             */
+            will_retry?: boolean | null;
         };
         /**
          * ReportMonitorIn

@@ -33,7 +33,7 @@ def incident_json(
         "opened_at": format_instant(state.opened_at),
         "updated_at": format_instant(state.updated_at),
         "closed_at": format_optional(state.closed_at),
-        "closing": state.closing,
+        "closing": state.closing_reason,
         "downtime_ms": _downtime(view),
         "acknowledged_at": format_optional(state.acknowledged_at),
         "acknowledged_by": state.acknowledged_by,

@@ -10,6 +10,7 @@ from typing import Any, TypeAlias
 from urllib.parse import quote
 
 from fastapi import FastAPI, Request, Response
+from starlette.convertors import StringConvertor, register_url_convertor
 
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
@@ -43,6 +44,15 @@ MAX_TIMESTAMP = 10_000_000_000
 """The largest Unix timestamp accepted."""
 
 Endpoint: TypeAlias = Callable[[Request], Awaitable[Response]]
+
+
+class _HealthchecksOnly(StringConvertor):
+    """Matches the API versions that only healthchecks.io has."""
+
+    regex = "[23]"
+
+
+register_url_convertor("healthchecks_only", _HealthchecksOnly())
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
@@ -222,11 +232,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ("GET", f"{_ONE}/pings", list_pings),
         ("GET", f"{_ONE}/pings/{{number}}/body", get_body),
         ("GET", f"{_ONE}/flips", list_flips),
+        ("GET", "/api/v{version}/badges", list_badges),
     ]
     routes += [(method, f"{path}/", endpoint) for method, path, endpoint in routes]
     routes += [
-        ("GET", "/api/v{version}/channels/", list_channels),  # Without the slash, it is Tocsin's.
-        ("GET", "/api/v{version}/badges/", list_badges),
+        ("GET", "/api/v{version}/channels/", list_channels),
+        # Tocsin's own `/api/v1/channels` has another format.
+        ("GET", "/api/v{version:healthchecks_only}/channels", list_channels),
     ]
     for method, path, endpoint in routes:
         parameters = QUERY_PARAMETERS.get(path.rstrip("/"), ()) if method == "GET" else ()

@@ -8,7 +8,7 @@ from starlette.datastructures import Headers, MutableHeaders
 from starlette.responses import Response
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-_PATH = re.compile(r"/api/v[123]/(checks(/.*)?|channels/|badges/)")
+_PATH = re.compile(r"/api/v[123]/(checks(/.*)?|channels/|badges/?)|/api/v[23]/channels")
 MAX_BODY = 65_536
 """The maximum bytes that are read from a client before it is authenticated."""
 

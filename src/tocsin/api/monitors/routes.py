@@ -29,7 +29,7 @@ from tocsin.api.http.parameters import (
     Tags,
 )
 from tocsin.api.http.responses import items_json, json_response
-from tocsin.api.http.warnings import ignore_fields
+from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.monitors.examples import MONITOR, MONITOR_PATCH, PAUSE, REPORT
 from tocsin.api.monitors.render import (
     health_json,
@@ -264,12 +264,15 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def report_to_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_json(request, limits.body)
         reports = context.services.reports.with_scope(get_caller_scope(request))
-        record = await reports.record_report(ref, data, sender=identify_sender(request))
+        recorded = await reports.record_report(ref, data, sender=identify_sender(request))
+        record, ignored = recorded.record, recorded.ignored_fields
         if get_caller(request).grant.allows(Action.READ):
             rendered = monitor_json(record, context.now(), ping_base=ping_base_url(request))
         else:
             rendered = redacted_monitor_json(record, context.now())
-        ignored = reports.find_ignored_fields(record, data)
+        if recorded.warning:
+            rendered["warning"] = recorded.warning
+            warn(request, "the monitor's definition or name is not valid: see `warning`")
         ignore_fields(request, ignored)
         return json_response(rendered | ignored_fields_json(ignored), 202)
 

@@ -92,6 +92,9 @@ class MonitorOut(TypedDict):
     created_at: Instant
     updated_at: Instant
     ignored_fields: NotRequired[IgnoredFields]
+    warning: NotRequired[
+        Annotated[str, Field(description="After a report: why its definition or name was refused.")]
+    ]
 
 
 MonitorPage = page_schema("MonitorPage", MonitorOut, "A page of monitors.")

@@ -214,10 +214,12 @@ class AsyncMonitors:
         error: str | None = None,
         message: str | None = None,
         monitor: Mapping[str, Any] | None = None,
+        will_retry: bool = False,
     ) -> Monitor:
         """Send a report: ``started``, ``succeeded``, ``failed``, ``heartbeat`` or ``log``.
 
-        A ``monitor`` definition creates the monitor if it is missing.
+        A ``monitor`` definition creates the monitor if it is missing. With ``will_retry``, a
+        failure is only logged, and its run goes on.
         """
         body = given(
             {
@@ -229,6 +231,7 @@ class AsyncMonitors:
                 "error": error,
                 "message": message,
                 "monitor": monitor,
+                "will_retry": will_retry or None,
             }
         )
         path = _path("monitors", name, "reports")

@@ -82,7 +82,8 @@ class AsyncTransport:
             raise self.response_error(response) from None
         if method != "GET" and isinstance(result, dict) and result.get("ignored_fields"):
             names = ", ".join(result["ignored_fields"])
-            warn_once(self.server, f"the server ignored {names} in {method} {path}")
+            reason = f": {result['warning']}" if result.get("warning") else ""
+            warn_once(self.server, f"the server ignored {names} in {method} {path}{reason}")
         elif warning := response.headers.get("tocsin-warning"):
             self.show_warning(f"{method} {path}: {warning}")
         return result

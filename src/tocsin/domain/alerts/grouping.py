@@ -178,6 +178,7 @@ class _IncidentGrouper:
             state = replace(state, down=state.down - 1)
             if state.down <= 0:
                 state = close_incident(state, closing, self._now)
+                state = replace(state, dismissal=signal.dismissal)
             elif set_aside:
                 state = replace(state, last_join_down=state.last_join_down or state.joined)
                 self.result.reviews.add(state.id)

@@ -58,6 +58,15 @@ class Closing(StrEnum):
     PAUSED = "paused"
     EXPIRED = "expired"
     """The incident of a one-off job or monitor timed out after 24 hours."""
+    RESCHEDULED = "rescheduled"
+    """After an edit of its schedule or calendar, a monitor no longer expects the missed run."""
+    CLOCK_RESET = "clock_reset"
+    """A monitor's deadline had passed only by a clock that was ahead."""
+
+    @property
+    def sets_aside(self) -> bool:
+        """Whether the subject is no longer expected to recover."""
+        return self not in {Closing.RECOVERED, Closing.BY_HAND, Closing.EXPIRED}
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -31,6 +31,8 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Incremented by each change that channels should show."""
     closed_at: Millis | None = None
     closing: Closing | None = None
+    dismissal: Closing | None = None
+    """Replaces the closing ``PAUSED`` with a reason that version 0.3 could not read there."""
     acknowledged_at: Millis | None = None
     acknowledged_by: str | None = None
     first_acknowledged_at: Millis | None = None
@@ -79,6 +81,11 @@ class IncidentState(Value, frozen=True, kw_only=True, omit_defaults=True):
     """A message that version 0.1 had scheduled but not yet queued."""
 
     @property
+    def closing_reason(self) -> Closing | None:
+        """Why the incident closed, as users see it."""
+        return self.dismissal or self.closing
+
+    @property
     def open(self) -> bool:
         """Whether the incident is open."""
         return self.closed_at is None
@@ -121,7 +128,7 @@ def build_incident(state: IncidentState, subjects: Sequence[Subject]) -> Inciden
         opened_at=state.opened_at,
         updated_at=state.updated_at,
         closed_at=state.closed_at,
-        closing=state.closing,
+        closing=state.closing_reason,
         acknowledged_at=state.acknowledged_at,
         acknowledged_by=state.acknowledged_by,
         unreached=state.unreached,

@@ -110,7 +110,7 @@ class Notification:
     @property
     def quiet(self) -> bool:
         """Whether the channel should only edit its existing message, without notifying anyone."""
-        dismissed = self.incident.closing in {Closing.PAUSED, Closing.DELETED, Closing.EXPIRED}
+        dismissed = self.incident.closing not in {None, Closing.RECOVERED, Closing.BY_HAND}
         return (
             dismissed
             or self.superseded

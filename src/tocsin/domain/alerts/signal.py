@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
-from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.incident import Closing, SubjectKind, Trouble
 from tocsin.domain.instant import Millis
 
 
@@ -55,5 +55,7 @@ class Signal:
     """The jobs and monitors that hold up the run, nearest first. It joins their incident."""
     joins_only: bool = False
     """Whether it opens no incident of its own, because those parents may yet succeed."""
+    dismissal: Closing | None = None
+    """Why the alert is set aside, if not by a pause."""
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""

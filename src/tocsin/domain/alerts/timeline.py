@@ -153,8 +153,9 @@ def build_timeline(
     opened = IncidentEvent(at=state.opened_at, kind=_Kind.OPENED, template="Opened")
     # Events of the same instant keep this order.
     events = [*_down_events(subjects), opened, *actions, *_recovery_events(subjects)]
-    if state.closing is not None and not any(one.kind is _Kind.CLOSED for one in actions):
-        detail = None if state.closing is Closing.BY_HAND else state.closing.value
+    closing = state.closing_reason
+    if closing is not None and not any(one.kind is _Kind.CLOSED for one in actions):
+        detail = None if closing is Closing.BY_HAND else closing.replace("_", " ")
         events += [IncidentEvent(at=closed_at, kind=_Kind.CLOSED, template="Closed", detail=detail)]
     return list(_merge(sorted([*events, *deliveries], key=lambda one: one.at)))
 

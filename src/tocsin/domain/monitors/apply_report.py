@@ -9,6 +9,7 @@ from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_o
 from tocsin.domain.monitors.due_times import (
     due_after_report,
     due_after_run,
+    due_not_before,
     report_deadline,
     run_time_limit,
     stale_at,
@@ -24,9 +25,11 @@ from tocsin.domain.monitors.repeated_and_late_reports import (
 from tocsin.domain.monitors.report_filters import check_duration, classify_report
 from tocsin.domain.monitors.start_end_pairing import (
     add_run,
+    count_failure,
     end_run,
     find_continued_run,
     find_run,
+    is_delayed,
     measure_run_duration,
     replace_run,
 )
@@ -41,6 +44,9 @@ from tocsin.domain.monitors.transitions import (
 START_RETRY_WINDOW: Millis = 2 * MINUTE
 """A start repeated within this time counts as a retried request, not as a heartbeat."""
 
+BACKLOG_WAIT: Millis = MINUTE
+"""How long a new monitor that has received an old run waits for the runs that followed it."""
+
 
 def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
     """Apply a report to a monitor; return the new state, health changes and alert signals."""
@@ -52,6 +58,8 @@ def apply_report(monitor: Monitor, state: MonitorState, report: Report) -> Monit
 def apply_classified_report(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
     """Apply a report that has already passed the monitor's filters."""
     paused = state.health is Health.PAUSED
+    if report.will_retry and not paused:
+        return _apply_failed_attempt(monitor, state, report)
     if report.status is ReportStatus.LOG:
         if report.pending and not (
             paused or is_out_of_order(report, state.seen_at, state.pending_at)
@@ -94,20 +102,23 @@ def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> Monit
     at = report.happened_at
     run = find_continued_run(monitor.spec, state, report)
     if run is None:
-        return _record_run_start(monitor, state, add_run(state, report), at)
-    seen = replace(run, seen_at=report.at)
+        return _record_run_start(monitor, state, add_run(state, report), report)
+    seen = replace(run, seen_at=report.at, awaits_retry=False)
+    if run.awaits_retry:  # The next attempt.
+        return _mark_alive(monitor, state, replace_run(state, run, seen), at)
     if not (run.id or report.continues or monitor.spec.stale_after):
         restarted = replace(seen, restarted_at=at, client_time=report.client_time)
-        return _record_run_start(monitor, state, replace_run(state, run, restarted), at)
+        return _record_run_start(monitor, state, replace_run(state, run, restarted), report)
     if not (run.has_heartbeat or run.expired) and at - run.started_at < START_RETRY_WINDOW:
         return _mark_alive(monitor, state, replace_run(state, run, seen), at)
     return _apply_heartbeat(monitor, state, report)
 
 
 def _record_run_start(
-    monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
+    monitor: Monitor, state: MonitorState, after: MonitorState, report: Report
 ) -> MonitorUpdate:
-    after = _record_run(after, at, due_after_report(monitor.spec, at))
+    at = report.happened_at
+    after = _record_run(monitor, after, report, at, due_after_report(monitor.spec, at))
     return _mark_alive(monitor, state, after, at)
 
 
@@ -117,15 +128,27 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
     after = replace(state, beat_at=at)
     if run is None:
         if report.run:  # Its start was lost.
-            return _record_run_start(monitor, state, add_run(after, report), at)
+            return _record_run_start(monitor, state, add_run(after, report), report)
         return _mark_alive(monitor, state, after, at)
     overrun = run.expired and run_time_limit(spec, run) <= at
-    seen = replace(run, seen_at=report.at, has_heartbeat=True, expired=overrun)
+    seen = replace(run, seen_at=report.at, has_heartbeat=True, expired=overrun, awaits_retry=False)
     after = replace_run(after, run, seen)
     stale = any(one.expired and (stale_at(spec, one) or 0) >= state.since for one in after.runs)
     if run.expired and not stale and state.trouble in {Trouble.STALE, Trouble.SILENT}:
         return _mark_recovered(monitor, state, after, at)
     return _mark_alive(monitor, state, after, at)
+
+
+def _apply_failed_attempt(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    """Let a run wait for its retry."""
+    update = MonitorUpdate(state=state)
+    if find_run(state, report.run) is None and report.run not in state.ended:  # Its start was lost.
+        update = _record_run_start(monitor, state, add_run(state, report), report)
+    state = update.state
+    if (run := find_run(state, report.run)) is None:
+        return update
+    waiting = replace_run(state, run, replace(run, awaits_retry=True, has_heartbeat=False))
+    return update.followed_by(update_state_only(monitor, state, waiting))
 
 
 def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> MonitorUpdate:
@@ -140,11 +163,16 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
         if previous := state.ends.get(report.run):  # A retry with the same id.
             began = max(began, min(previous.at, at))
         after = _record_run(
-            _record_last_seen(after, received), began, due_after_run(spec, began, at)
+            monitor,
+            _record_last_seen(after, received),
+            report,
+            began,
+            due_after_run(spec, began, at),
         )
         if duration is not None:
             after = replace(after, duration=duration)
         if report.status is ReportStatus.FAILED:
+            after = count_failure(spec, state, after, report, began)
             update = _apply_failure(monitor, state, after, report)
         else:
             update = _apply_success(monitor, state, after, report, began)
@@ -177,9 +205,7 @@ def _apply_failure(
     spec, at = monitor.spec, report.happened_at
     error, output = describe_failure(report)
     failed_at = max(at, state.failed_at or 0) if report.delay else at
-    after = replace(
-        after, failed_at=failed_at, failures=state.failures + 1, error=error, output=output
-    )
+    after = replace(after, failed_at=failed_at, error=error, output=output)
     last_run = spec.schedule is not None and after.due_at is None
     if after.failures < spec.failures and not (state.alerting or last_run):
         return _mark_alive(monitor, state, after, at)
@@ -187,13 +213,29 @@ def _apply_failure(
     return mark_down(monitor, state, after, Trouble.FAILED, at=at, since=since, detail=error)
 
 
-def _record_run(state: MonitorState, began: Millis, due: Millis | None) -> MonitorState:
+def _record_run(
+    monitor: Monitor, state: MonitorState, report: Report, began: Millis, due: Millis | None
+) -> MonitorState:
     """Record a run, after which the next is ``due``. An older run moves no due time back."""
-    due = None if due is None or state.due_at is None else max(due, state.due_at)
+    is_first = state.began_at is None and state.succeeded_at is None and state.failed_at is None
+    is_backlog = report.at <= state.backlog_until
+    if is_first and began < monitor.created_at and not (state.counted_from or state.misses):
+        # The creation only stood in for the last run, which is now known.
+        is_backlog = True
+        if monitor.version > 1:  # The schedule may be newer than the run.
+            due = due_not_before(monitor.spec, due, min(monitor.updated_at, state.due_at or 0))
+    else:
+        due = None if due is None or state.due_at is None else max(due, state.due_at)
     overdue = state.overdue
     if overdue is not None and (began >= overdue.since or due != state.due_at):
         overdue = None
-    return replace(state, began_at=max(state.began_at or 0, began), due_at=due, overdue=overdue)
+    return replace(
+        state,
+        began_at=max(state.began_at or 0, began),
+        due_at=due,
+        overdue=overdue,
+        backlog_until=report.at + BACKLOG_WAIT if is_backlog and is_delayed(report) else 0,
+    )
 
 
 def _mark_alive(

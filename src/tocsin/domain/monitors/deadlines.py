@@ -129,7 +129,8 @@ def _expire_run(
         after = replace_run(state, run, replace(run, started_at=run.last_start))
         return _handle_run_in_outage(monitor, after, run, outage, now)
     deadline, limit = run_deadline(monitor.spec, run), run_time_limit(monitor.spec, run)
-    after = replace_run(state, run, replace(run, expired=True))
+    expired = replace(run, expired=True)
+    after = replace_run(state, run, expired)
     was_down = state.health is Health.DOWN
     if outage := _find_outage(outages, run.seen_at, deadline):
         return _handle_run_in_outage(monitor, after, run, outage, now)
@@ -140,6 +141,8 @@ def _expire_run(
         trouble = Trouble.OVERRUN
         allowed = limit - run.started_at
         error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
+    if not state.failures:
+        after = replace_run(after, expired, replace(expired, is_counted=True))
     # The run's own success ends the alert, as does that of any later run.
     after = replace(after, failed_at=max(run.started_at, state.failed_at or 0))
     failed = replace(after, error=error, output=None, failures=max(1, state.failures))

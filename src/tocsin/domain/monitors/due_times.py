@@ -49,7 +49,8 @@ def due_after_report(spec: MonitorSpec, reported_at: Millis) -> Millis | None:
 
 def expect_from(spec: MonitorSpec, state: MonitorState, since: Millis) -> MonitorState:
     """Return a state that expects no run up to ``since``, and counts an interval from there."""
-    return replace(state, due_at=next_due_time(spec, since), counted_from=since, overdue=None)
+    due = next_due_time(spec, since)
+    return replace(state, due_at=due, counted_from=since, overdue=None, backlog_until=0)
 
 
 def find_overdue(spec: MonitorSpec, state: MonitorState, now: Millis) -> Overdue | None:
@@ -133,7 +134,7 @@ def run_time_limit(spec: MonitorSpec, run: Run) -> Millis:
 
 def stale_at(spec: MonitorSpec, run: Run) -> Millis | None:
     """Return when a run becomes stale; ``None`` if no heartbeat is expected."""
-    if spec.stale_after is None and not run.has_heartbeat:
+    if run.awaits_retry or (spec.stale_after is None and not run.has_heartbeat):
         return None
     return run.seen_at + (spec.stale_after or STALE_AFTER)
 

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.incident import Closing, Trouble
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.due_times import (
@@ -204,7 +204,9 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
     detail = "the clock was set back"
     silent = state.trouble is not None and state.trouble is not Trouble.FAILED
     if too_soon or (silent and state.since > now):
-        return _dismiss_alert(monitor, after, replace(after, misses=0), now, detail)
+        return _dismiss_alert(
+            monitor, after, replace(after, misses=0), now, detail, dismissal=Closing.CLOCK_RESET
+        )
     update = update_state_only(monitor, after, after)
     if state.since <= now:
         return update
@@ -220,10 +222,17 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
 
 
 def _dismiss_alert(
-    monitor: Monitor, before: MonitorState, after: MonitorState, now: Millis, detail: str
+    monitor: Monitor,
+    before: MonitorState,
+    after: MonitorState,
+    now: Millis,
+    detail: str,
+    *,
+    dismissal: Closing = Closing.RESCHEDULED,
 ) -> MonitorUpdate:
     """End a monitor's alert without reporting a recovery."""
-    signals = (build_signal(monitor, SignalKind.SET_ASIDE, now),) if before.alerting else ()
+    signal = replace(build_signal(monitor, SignalKind.SET_ASIDE, now), dismissal=dismissal)
+    signals = (signal,) if before.alerting else ()
     health = Health.NEW if before.health is Health.NEW else Health.UNKNOWN
     after = replace(after, alerting=False, wait_until=None)
     return set_health(monitor, before, after, health, now, detail=detail, signals=signals)

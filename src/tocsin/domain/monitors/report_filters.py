@@ -32,7 +32,7 @@ def check_duration(spec: MonitorSpec, report: Report, duration: Millis | None) -
 
 def _classify_by_keywords(spec: MonitorSpec, report: Report) -> Report:
     """Reclassify a report by keywords in its body. An explicit failure stays a failure."""
-    if report.status is ReportStatus.FAILED:
+    if report.status is ReportStatus.FAILED or report.will_retry:
         return report
     body = report.body or b""
     if keyword := find_keyword(spec.failure_keywords, body):

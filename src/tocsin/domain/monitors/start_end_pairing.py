@@ -7,11 +7,12 @@ from msgspec.structs import replace
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.monitors.due_times import (
     due_after_report,
+    due_after_run,
     earliest_report_time,
     report_deadline,
     stale_at,
 )
-from tocsin.domain.monitors.model import MonitorSpec
+from tocsin.domain.monitors.model import LONGEST_RUN, MonitorSpec
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Run, RunEnd
 
 NEGLIGIBLE_DELAY: Millis = 5 * SECOND
@@ -125,6 +126,24 @@ def record_run_ends(state: MonitorState, ends: Mapping[str, RunEnd]) -> MonitorS
     ended = (*(one for one in state.ended if one not in ends), *ends)[-MAX_PAST_RUNS:]
     merged = {**state.ends, **ends}
     return replace(state, ended=ended, ends={one: merged[one] for one in ended if one in merged})
+
+
+def count_failure(
+    spec: MonitorSpec, before: MonitorState, after: MonitorState, report: Report, began: Millis
+) -> MonitorState:
+    """Count the failure that ended a run, once for each run id and due time."""
+    previous = before.ends.get(report.run)
+    until = 0 if previous is None else previous.counted_until
+    expired = (run for run in before.runs if run.expired and run not in after.runs)
+    is_counted = began < until or any(run.is_counted for run in expired)
+    after = replace(after, failures=max(1, before.failures + (not is_counted)))
+    if not report.run:
+        return after
+    if began >= until:
+        due = due_after_run(spec, began, report.happened_at)
+        until = began + LONGEST_RUN if due is None else earliest_report_time(spec, due)
+    end = replace(after.ends[report.run], counted_until=until)
+    return replace(after, ends=after.ends | {report.run: end})
 
 
 def measure_run_duration(run: Run | None, result: Report) -> Millis | None:

@@ -57,6 +57,8 @@ class Report(Value, frozen=True, kw_only=True):
     """Whether a start report during an unfinished run counts as a heartbeat of that run."""
     pending: bool = False
     """Whether this log report announces that the next run has not started yet."""
+    will_retry: bool = False
+    """Whether this log report is a failed attempt, after which its run waits for a retry."""
     ignored: bool = False
     """Whether the report had no effect because of a filter or a pause."""
     body: bytes | None = None
@@ -92,6 +94,10 @@ class Run(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_K
     """The time of the run's latest start report, by the client's clock."""
     wait_until: Millis = 0
     """The run does not time out before this: after a delayed start, its end may be in transit."""
+    awaits_retry: bool = False
+    """Whether the run is between two attempts, when it sends no heartbeats."""
+    is_counted: bool = False
+    """Whether its expiry has counted as a failure."""
 
     @property
     def last_start(self) -> Millis:
@@ -106,6 +112,8 @@ class RunEnd(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The status that the client reported; ``None`` if a user cancelled the run."""
     at: Millis
     client_time: Millis | None = None
+    counted_until: Millis = 0
+    """After a failure: an attempt that begins before this belongs to the same due time."""
 
 
 class Overdue(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -181,6 +189,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """When the wait for a run last began anew without one, as at the end of a pause."""
     held_since: Millis | None = None
     """The value of ``since`` when the silence of its source made the monitor unknown."""
+    backlog_until: Millis = 0
+    """No run is missed before this, because runs from before the creation are still arriving."""
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""

@@ -113,9 +113,10 @@ def next_check(spec: MonitorSpec, state: MonitorState) -> Millis | None:
     if state.health is Health.DOWN:
         if (due := first_due_not_yet_missed(spec, state)) is not None:
             recount_at = 0 if state.missed_at is None else state.missed_at + MISS_COUNT_INTERVAL
-            limits.append(report_deadline(spec, due) + max(0, recount_at - due))
+            deadline = report_deadline(spec, due) + max(0, recount_at - due)
+            limits.append(max(deadline, state.backlog_until))
     elif state.due_at is not None and not (state.alerting and state.health is Health.NEW):
-        limits.append(report_deadline(spec, state.due_at))
+        limits.append(max(report_deadline(spec, state.due_at), state.backlog_until))
     if state.wait_until is not None and not state.alerting:
         limits.append(state.wait_until)
     return min(limits, default=None)

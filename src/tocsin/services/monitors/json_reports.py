@@ -1,6 +1,6 @@
 """Validation and ingestion of JSON reports."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from hashlib import blake2b
 from typing import Any
@@ -20,13 +20,17 @@ from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.scope import CallerScope, ScopedService
-from tocsin.services.common.validation import validate_input
+from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.monitors.definitions import find_differing_fields
 from tocsin.services.monitors.keywords import KeywordScanner
+from tocsin.services.monitors.names import resolve_reported_name
 from tocsin.services.monitors.report_batching import ReportIngester
-from tocsin.services.monitors.schemas import MAX_BODY, ReportIn
+from tocsin.services.monitors.schemas import MAX_BODY, ReportIn, ReportMonitorIn
+from tocsin.services.monitors.sent_definitions import create_without_refused, sync_unless_refused
 from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port.monitors import MonitorWithState
+
+MAX_WARNING = 1_000
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -84,6 +88,16 @@ class Sender:
         return min(max(0, self.sent_at - client_time), now)
 
 
+@dataclass(frozen=True, kw_only=True, slots=True)
+class RecordedReport:
+    """The monitor after a report, and what was not applied of the report's definition."""
+
+    record: MonitorWithState
+    ignored_fields: Sequence[str]
+    warning: str | None
+    """What is wrong with the definition or the name."""
+
+
 class ReportService(ScopedService):
     """Validates and stores JSON reports from programs that authenticate with an API key."""
 
@@ -106,82 +120,86 @@ class ReportService(ScopedService):
         bound._monitors = self._monitors.with_scope(scope)
         return bound
 
-    async def record_report(self, ref: str, data: object, *, sender: Sender) -> MonitorWithState:
-        """Store a report (``ReportIn``), which may include the monitor's definition.
+    async def record_report(self, ref: str, data: object, *, sender: Sender) -> RecordedReport:
+        """Store a report (``ReportIn``), whatever is wrong with the definition that it includes.
 
-        Raises ``InvalidInput`` for invalid data, ``NotFound`` for an unknown monitor, and
+        Raises ``InvalidInput`` for other invalid data, ``NotFound`` for an unknown monitor, and
         ``RateLimitExceeded`` for too many reports. Raises ``Conflict``, after storing the report,
         if the caller may not change the definition.
         """
+        definition = None
+        if isinstance(data, dict) and isinstance(data.get("monitor"), dict):
+            definition, data = data["monitor"], data | {"monitor": None}
         fields = validate_input(ReportIn, data)
         report = sender.apply_queue_metadata(self._build_report(fields, sender))
-        definition = fields.get("monitor")
+        name, refusal, conflict = resolve_reported_name(ref), None, None
         if definition is None:
-            found = await self._monitors.get(ref)
+            found = await self._monitors.get(name)
         else:
             try:
-                found = await self._create_or_sync(ref, dict(definition), report)
+                found, refusal = await self._create_or_sync(name, definition, report)
             except Conflict as error:
-                await self._store_report(await self._monitors.get(ref), report, fields)
-                raise Conflict(f"the report was stored, but {error}", code=error.code) from None
-        updated = await self._store_report(found, report, fields)
-        return updated if updated is not None else await self._monitors.get(ref)
-
-    def find_ignored_fields(self, record: MonitorWithState, data: Mapping[Any, Any]) -> list[str]:
-        """Return the fields of a recorded report's definition that a user's edit overrides."""
-        definition = data.get("monitor")
-        if (
-            not definition
-            or record.monitor.origin is not MonitorOrigin.PERSON
-            or record.monitor.entry
-        ):
-            return []
-        differing = find_differing_fields(record.monitor, definition, self._now())
-        return [f"monitor.{name}" for name in differing]
-
-    async def _store_report(
-        self, found: MonitorWithState, report: Report, fields: ReportIn
-    ) -> MonitorWithState | None:
+                found, conflict = await self._monitors.get(name), error
+            refusal = refusal or _find_schema_error(definition)  # It may not have been applied.
+        ignored: list[str] = []
+        is_users = found.monitor.origin is MonitorOrigin.PERSON and not found.monitor.entry
+        if definition and (refusal or is_users):
+            differing = find_differing_fields(found.monitor, definition, self._now())
+            ignored = [f"monitor.{field}" for field in differing]
+        warnings = [sanitize_text(str(refusal.with_prefix("monitor")))] if refusal else []
+        if ignored and report.status is ReportStatus.STARTED and report.error is None:
+            reason = warnings[0] if warnings else "a user has set the monitor differently"
+            note = sanitize_text(f"ignored {', '.join(ignored)}: {reason}")
+            report = replace(report, error=note[:MAX_ERROR])
         if message := fields.get("message"):
             report = replace(report, body=_truncate_message(message, found.monitor.spec))
-        is_plain_start = report.status is ReportStatus.STARTED and report.error is None
-        if is_plain_start and (ignored := self.find_ignored_fields(found, fields)):
-            note = f"ignored {', '.join(ignored)}: a user has set the monitor differently"
-            report = replace(report, error=note[:MAX_ERROR])
-        return await self._ingester.ingest(found.monitor.id, report)
+        updated = await self._ingester.ingest(found.monitor.id, report)
+        if conflict is not None:
+            raise Conflict(f"the report was stored, but {conflict}", code=conflict.code)
+        if name not in {ref, found.monitor.id}:
+            warnings.append(f"the name is not valid, so the run is reported to {name}")
+        return RecordedReport(
+            record=updated or await self._monitors.get(name),
+            ignored_fields=ignored,
+            warning="; ".join(warnings)[:MAX_WARNING] or None,
+        )
 
     async def _create_or_sync(
         self, ref: str, definition: dict[str, Any], report: Report
-    ) -> MonitorWithState:
+    ) -> tuple[MonitorWithState, InvalidInput | None]:
         """Create or update a monitor from the definition in a report, keeping edits by users."""
         found = await self._monitors.find(ref)
         data = {**definition, "name": ref if found is None else found.monitor.name}
         if found is None:
             try:
-                return await self._monitors.create(data, origin=MonitorOrigin.REPORT)
+                return await create_without_refused(self._monitors, data)
             except InvalidInput as error:
                 # A concurrent report may have created it.
                 if error.is_name_taken and (found := await self._monitors.find(ref)):
-                    return found
+                    return found, None
                 raise
         if found.monitor.origin is MonitorOrigin.PERSON or is_out_of_order(
             report, found.state.seen_at
         ):
-            return found
+            return found, None
         # Only an explicit null removes the schedule: without one, no missed run is detected.
         data.setdefault("schedule", monitor_spec_to_json(found.monitor.spec).get("schedule"))
-        return await self._monitors.sync_definition(found.monitor.id, data)
+        return await sync_unless_refused(self._monitors, found, data)
 
     def _build_report(self, fields: ReportIn, sender: Sender) -> Report:
         problems: list[Any] = []
         at = fields.get("at")
         client_time = None if at is None else read_instant(at, "at", problems)
         duration = read_optional_duration(fields, "duration", 0, MAX_DURATION, problems)
+        status, will_retry = ReportStatus(fields["status"]), bool(fields.get("will_retry"))
+        if will_retry and not (status is ReportStatus.FAILED and fields.get("run")):
+            add_problem(problems, "will_retry", "needs the status failed and a run id", "conflict")
         if problems:
             raise InvalidInput(problems)
         return Report(
             id=self._new_id(),
-            status=ReportStatus(fields["status"]),
+            status=ReportStatus.LOG if will_retry else status,
+            will_retry=will_retry,
             at=self._now(),
             client_time=client_time,
             run=sanitize_text(fields.get("run") or ""),
@@ -192,6 +210,14 @@ class ReportService(ScopedService):
             host=sender.host,
             source=sender.source,
         )
+
+
+def _find_schema_error(definition: dict[str, Any]) -> InvalidInput | None:
+    try:
+        validate_input(ReportMonitorIn, definition)
+    except InvalidInput as error:
+        return error
+    return None
 
 
 def _truncate_message(message: str, spec: MonitorSpec) -> bytes:

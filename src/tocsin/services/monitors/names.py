@@ -2,9 +2,10 @@
 
 import re
 from collections.abc import Iterator
+from hashlib import blake2b
 from unicodedata import combining, normalize
 
-from tocsin.services.common.ids import is_name
+from tocsin.services.common.ids import is_name, parse_id_or_name
 
 _OTHERS = re.compile(r"[^a-z0-9._]+")
 MAX_CANDIDATES = 100
@@ -16,6 +17,15 @@ def derive_name(text: str, otherwise: str) -> str:
     letters = "".join(one for one in normalize("NFKD", text) if not combining(one))
     name = _OTHERS.sub("-", letters.lower())[:100].strip("-._")
     return name if is_name(name) else otherwise
+
+
+def resolve_reported_name(text: str) -> str:
+    """Return the id or name of the monitor for a name that a program reports to, valid or not."""
+    if found := parse_id_or_name(text.lower()):
+        return found
+    # Names that differ only in what is dropped must not share a monitor.
+    digest = blake2b(text.encode("utf-8", "replace"), digest_size=4).hexdigest()
+    return f"{derive_name(text, 'monitor')[:90]}-{digest}"
 
 
 def candidate_names(name: str) -> Iterator[str]:

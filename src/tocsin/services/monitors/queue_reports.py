@@ -35,11 +35,13 @@ async def ingest_message(
             _log_ignored_fields(program.monitor.name, program.ignored_fields)
         case {"name": str(name), **fields}:
             try:
-                record = await reports.record_report(name, fields, sender=sender)
+                recorded = await reports.record_report(name, fields, sender=sender)
             except Conflict as error:  # The report is stored.
                 log.warning("sqs.definition_ignored", monitor=name, error=str(error))
             else:
-                _log_ignored_fields(name, reports.find_ignored_fields(record, fields))
+                _log_ignored_fields(name, recorded.ignored_fields)
+                if recorded.warning:
+                    log.warning("sqs.definition_ignored", monitor=name, error=recorded.warning)
         case _:
             reason = "must be an object with a monitor's name, or with a scheduler_id"
             raise InvalidInput.of("body", reason, "required")

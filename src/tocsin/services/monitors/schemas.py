@@ -212,6 +212,10 @@ class ReportIn(TypedDict, total=False):
             "it, by more than 15 minutes."
         ),
     ]
+    will_retry: Annotated[
+        bool | None,
+        Field(description="The failed attempt is no result: it is logged, and its run goes on."),
+    ]
     exit_status: Annotated[int | None, Field(ge=-(2**31), le=2**31)]
     duration: Annotated[Duration, Field(description="Of the run that ended.")]
     error: Annotated[str | None, Field(max_length=10_000, description="One line for people.")]
@@ -224,7 +228,10 @@ class ReportIn(TypedDict, total=False):
     ]
     monitor: Annotated[
         ReportMonitorIn | None,
-        Field(description="Creates the monitor if missing, and updates one that a report created."),
+        Field(
+            description="Creates the monitor if missing, and updates one that a report created. "
+            "The report is stored even if this is invalid."
+        ),
     ]
 
 
@@ -288,6 +295,7 @@ READ_ONLY: Final = frozenset(
         "ignored_fields",
         "source",
         "entry",
+        "warning",
     }
 )
 """Monitor fields that only responses may contain."""

@@ -9,7 +9,7 @@ import orjson
 from tocsin.domain.duration import MAX_DURATION
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import Monitor, MonitorOrigin
+from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
 from tocsin.services.common.nesting import MAX_DEPTH, nesting_depth
 from tocsin.services.common.scope import CallerScope, ScopedService
@@ -19,6 +19,7 @@ from tocsin.services.monitors.lenient_parsing import coerce_text, read_number, r
 from tocsin.services.monitors.names import candidate_names, derive_name
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration_fields import extract_schedule, find_ignored_fields
+from tocsin.services.monitors.sent_definitions import create_without_refused, sync_unless_refused
 from tocsin.services.monitors.service import MonitorService, not_registered_error
 from tocsin.store.port import MonitorDefinitionStore
 from tocsin.store.port.monitors import MonitorQuery, MonitorWithState
@@ -46,7 +47,7 @@ class RegisteredProgram:
     monitor: Monitor
     state: MonitorState
     warning: str | None = None
-    """Why a registration left the definition unchanged."""
+    """Why a registration did not apply the definition, or a part of it."""
     ignored_fields: tuple[str, ...] = ()
     """The fields of the request that had no effect."""
 
@@ -114,17 +115,18 @@ class RegistrationService(ScopedService):
         }
         if schedule := extract_schedule(fields, self._now()):
             definition["schedule"] = schedule[1]
-        warning = None
+        refusal: Exception | None
         found = await self._find_monitor(scheduler_id)
         if found is None:
-            found = await self._create_monitor(scheduler_id, definition)
+            found, refusal = await self._create_monitor(scheduler_id, definition)
         else:
             self._ingester.check_rate_limit(found.monitor.id)
             definition["name"] = found.monitor.name
             try:
-                found = await self._monitors.sync_definition(found.monitor.id, definition)
+                found, refusal = await sync_unless_refused(self._monitors, found, definition)
             except Conflict as error:  # Programs register at startup, and an error may stop them.
-                warning = str(error)
+                refusal = error
+        warning = None if refusal is None else sanitize_text(str(refusal))
         ignored = find_ignored_fields(fields, found.monitor, self._now())
         return RegisteredProgram(
             monitor=found.monitor, state=found.state, warning=warning, ignored_fields=ignored
@@ -221,21 +223,19 @@ class RegistrationService(ScopedService):
 
     async def _create_monitor(
         self, scheduler_id: str, definition: dict[str, Any]
-    ) -> MonitorWithState:
+    ) -> tuple[MonitorWithState, InvalidInput | None]:
         """Create a program's monitor, with an unused name derived from the program's id."""
         for name in candidate_names(derive_name(scheduler_id, "scheduler")):
             try:
-                return await self._monitors.create(
-                    {**definition, "name": name},
-                    origin=MonitorOrigin.REPORT,
-                    scheduler_id=scheduler_id,
+                return await create_without_refused(
+                    self._monitors, {**definition, "name": name}, scheduler_id
                 )
             except InvalidInput as error:
                 if not error.is_name_taken:
                     raise
                 found = await self._find_monitor(scheduler_id)
                 if found is not None:
-                    return found  # It registered twice at the same time.
+                    return found, None  # It registered twice at the same time.
         raise InvalidInput.of(
             "scheduler_id", "is too similar to the names of other monitors", "name_taken"
         )

@@ -148,7 +148,7 @@ class RunReporter:
 
     def _deliver(self, report: Report) -> None:
         try:
-            ignored = deliver_report(self._server, self._monitor, report)
+            ignored, warning = self._server.send_report(self._monitor, report)
         except ReportRejected as error:
             if not error.permanent:
                 raise
@@ -157,7 +157,9 @@ class RunReporter:
             else:
                 self._rejection = self._rejection or error
             return
-        if options := {
+        if warning:
+            self._ignored = self._ignored or warning
+        elif options := {
             name: value
             for name, value in self._options.items()
             if ("monitor.grace" if name == "grace" else "monitor.schedule") in ignored
@@ -200,26 +202,13 @@ def flush_spool(
 
     def deliver(monitor: str, report: Report) -> bool:
         try:
-            deliver_report(server, monitor, report)
+            server.send_report(monitor, report)
         except ReportRejected as error:
             on_rejected(monitor, error)
             return error.permanent
         return True
 
     return spool.send(deliver)
-
-
-def deliver_report(server: ReportClient, monitor: str, report: Report) -> list[str]:
-    """Send a report and return its ignored fields; if rejected, resend it without a definition."""
-    try:
-        return server.send_report(monitor, report)
-    except ReportRejected as error:
-        if not error.permanent or "monitor" not in report:
-            raise
-        plain = {name: value for name, value in report.items() if name != "monitor"}
-        with suppress(ReportRejected):
-            server.send_report(monitor, plain)
-        raise
 
 
 def _is_key_rejected(error: Exception | None) -> bool:

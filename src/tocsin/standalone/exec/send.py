@@ -52,8 +52,8 @@ class ReportClient:
         self.namespace = options.get("--namespace") or os.environ.get("TOCSIN_NAMESPACE") or ""
         self._key = options.get("--key")
 
-    def send_report(self, monitor: str, report: Mapping[str, object]) -> list[str]:
-        """Send a report to a monitor, and return the fields that the server ignored.
+    def send_report(self, monitor: str, report: Mapping[str, object]) -> tuple[list[str], str]:
+        """Send a report to a monitor; return the fields that the server ignored, and its warning.
 
         Raises ``Unreachable`` if no Tocsin server responds, and ``ReportRejected`` for an error
         response.
@@ -72,7 +72,7 @@ class ReportClient:
         connection.close()
         if not 200 <= status < 300:
             raise _response_error(self.address, status, response)
-        return _read_ignored_fields(response)
+        return _read_objections(response)
 
     def _build_auth_headers(self) -> dict[str, str]:
         headers = {"Tocsin-Namespace": self.namespace} if self.namespace else {}
@@ -96,11 +96,13 @@ def format_rfc3339(at: int) -> str:
     return f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(at // 1_000))}.{at % 1_000:03}Z"
 
 
-def _read_ignored_fields(response: bytes) -> list[str]:
+def _read_objections(response: bytes) -> tuple[list[str], str]:
     try:
-        return [str(name) for name in json.loads(response)["ignored_fields"]]
-    except (ValueError, LookupError, TypeError):
-        return []
+        monitor = json.loads(response)
+        ignored = [str(name) for name in monitor.get("ignored_fields", ())]
+        return ignored, str(monitor.get("warning", ""))
+    except (ValueError, AttributeError, TypeError):
+        return [], ""
 
 
 def _response_error(address: str, status: int, response: bytes) -> DeliveryError:

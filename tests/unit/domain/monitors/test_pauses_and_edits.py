@@ -1,5 +1,7 @@
 """How edits, pauses and clock changes affect a monitor."""
 
+from dataclasses import replace
+
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
 from tests.support.monitors import Watching
 from tocsin.domain.alerts.signal import SignalKind
@@ -47,6 +49,16 @@ def test_a_schedule_that_is_corrected_before_the_first_report_alerts_again() -> 
         SignalKind.SET_ASIDE,
         SignalKind.DOWN,
     ]
+
+
+def test_an_edit_keeps_the_miss_and_the_resume_that_version_0_3_stored() -> None:
+    missed = Watching(every(HOUR)).succeed(NOW).look(NOW + 5 * HOUR)
+    resumed = Watching(every(HOUR)).succeed(NOW).pause(NOW).resume(NOW + 4 * HOUR + MINUTE)
+    for watched in (missed, resumed):
+        watched.state = replace(watched.state, overdue=None, counted_from=None)
+        watched.revise(NOW + 5 * HOUR, schedule=every(2 * HOUR))
+    assert (missed.health, missed.state.misses) == (Health.DOWN, 2)
+    assert resumed.state.due_at == NOW + 6 * HOUR + MINUTE
 
 
 def test_another_schedule_does_not_excuse_a_failure() -> None:

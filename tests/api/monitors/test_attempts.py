@@ -1,0 +1,67 @@
+"""A run counts once, however many reports or attempts it has."""
+
+import pytest
+
+from tests.api.monitors.single_monitor import SYNC, ping_url, send, wait_until
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
+from tocsin.domain.instant import format_instant
+
+SCHEDULES = [{"cron": "0 * * * *"}, {"every": "1h"}]
+
+
+async def send_at(api, at, status, run="a", **fields):
+    await wait_until(api, at)
+    return await send(api, status, run=run, at=format_instant(at), **fields)
+
+
+@pytest.mark.parametrize("schedule", [*SCHEDULES, None])
+@pytest.mark.parametrize("starts", [True, False])
+async def test_failed_attempts_of_one_run_are_one_failure(api, schedule, starts):
+    await ping_url(api, schedule=schedule, failures=3)
+    for attempt in range(3):
+        if starts:
+            await send_at(api, NOW + attempt * MINUTE, "started")
+        found = await send_at(api, NOW + attempt * MINUTE + SECOND, "failed", error=f"{attempt}")
+    assert (found["health"], found["failures_in_a_row"], found["error"]) == ("up", 1, "2")
+    await send_at(api, NOW + 5 * MINUTE, "failed", "b")
+    assert (await send_at(api, NOW + 6 * MINUTE, "failed", "c"))["health"] == "down"
+
+
+@pytest.mark.parametrize(("schedule", "gap"), [*((one, HOUR) for one in SCHEDULES), (None, DAY)])
+async def test_a_reused_id_counts_once_for_each_due_time(api, schedule, gap):
+    await ping_url(api, schedule=schedule, failures=3)
+    reports = [await send_at(api, NOW + step * gap // 2, "failed") for step in range(5)]
+    assert [found["failures_in_a_row"] for found in reports] == [1, 1, 2, 2, 3]
+
+
+async def test_a_run_that_overruns_and_then_fails_is_one_failure(api):
+    await ping_url(api, longest_run="10m")
+    await send_at(api, NOW, "started")
+    assert (await send_at(api, NOW + HOUR, "failed"))["failures_in_a_row"] == 1
+
+
+async def test_an_attempt_that_will_be_retried_is_no_result(api):
+    await ping_url(api, longest_run="2h", stale_after="70s")
+    await send_at(api, NOW, "started")
+    await send_at(api, NOW + MINUTE, "failed", will_retry=True, error="timeout")
+    attempt = (await api.get(f"{SYNC}/reports"))["items"][0]
+    assert (attempt["status"], attempt["error"]) == ("log", "timeout")
+    assert (await send_at(api, NOW + HOUR, "started"))["health"] == "up"
+    assert (await wait_until(api, NOW + HOUR + 70 * SECOND))["reason"] == "stale"
+
+
+@pytest.mark.parametrize("starts", [True, False])
+async def test_a_retry_that_never_comes_is_an_overrun(api, starts):
+    await ping_url(api, longest_run="2h")
+    if starts:
+        await send_at(api, NOW, "started")
+    await send_at(api, NOW, "failed", will_retry=True)
+    assert (await wait_until(api, NOW + 2 * HOUR))["reason"] == "overrun"
+
+
+@pytest.mark.parametrize("fields", [{"status": "failed"}, {"status": "succeeded", "run": "a"}])
+async def test_only_a_failure_with_a_run_id_can_be_retried(api, fields):
+    await ping_url(api)
+    report = {"will_retry": True, **fields}
+    problems = await api.problems("POST", f"{SYNC}/reports", json=report)
+    assert problems == [("will_retry", "conflict")]
