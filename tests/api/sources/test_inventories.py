@@ -13,9 +13,12 @@ from tests.api.sources.inventories import (
     send,
     send_digest,
 )
+from tests.manual.pages import ROOT, blocks
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import SECOND, format_instant
+from tocsin.domain.sources.names import monitor_name
 
+MANUAL = ROOT / "docs/monitoring/sources.md"
 UNCHANGED = {"created": 0, "updated": 0, "removed": 0}
 
 
@@ -211,3 +214,10 @@ async def test_an_edit_of_a_calendar_keeps_a_monitor_with_its_source(api):
 async def test_an_invalid_request_creates_no_source(api, name, body, field):
     assert (await api.problems("PUT", f"/api/v1/sources/{name}", json=body))[0][0] == field
     assert (await api.get("/api/v1/sources"))["items"] == []
+
+
+@pytest.mark.parametrize("key", ["a", "a.", "A b", "日次", "x" * 95, "x" * 96])
+def test_the_manual_computes_the_same_names(key):
+    (code,) = [text for name, text in blocks(MANUAL.read_text("utf-8")) if name == "python"]
+    exec(code, defined := {})  # the project's own manual
+    assert defined["monitor_name"]("shop", key) == monitor_name("shop", key)
