@@ -66,6 +66,8 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
         ):
             at = min(report.client_time or report.at, report.happened_at)
             state = replace(state, pending_at=at, details=report.details or state.details)
+        if report.run and report.error and not paused and report.run not in state.ended:
+            state = replace(state, obstacle=describe_failure(report)[0])
         return MonitorUpdate(state=state)
     if paused and not monitor.spec.resume_on_report:
         return MonitorUpdate(state=state, report=replace(report, ignored=True))
@@ -234,6 +236,7 @@ def _record_run(
         began_at=max(state.began_at or 0, began),
         due_at=due,
         overdue=overdue,
+        obstacle=None,
         backlog_until=report.at + BACKLOG_WAIT if is_backlog and is_delayed(report) else 0,
     )
 

@@ -141,6 +141,7 @@ def _expire_run(
         trouble = Trouble.OVERRUN
         allowed = limit - run.started_at
         error = f"a run did not end within {format_duration(round(allowed, -3) or allowed)}"
+        error += f"; {state.obstacle}" if state.obstacle else ""
     if not state.failures:
         after = replace_run(after, expired, replace(expired, is_counted=True))
     # The run's own success ends the alert, as does that of any later run.

@@ -187,6 +187,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """Set when a miss or an edit moves ``due_at`` on from a time that passed without a run."""
     counted_from: Millis | None = None
     """When the wait for a run last began anew without one, as at the end of a pause."""
+    obstacle: str | None = None
+    """Why a run cannot start, from a log report since the last start or result."""
     held_since: Millis | None = None
     """The value of ``since`` when the silence of its source made the monitor unknown."""
     backlog_until: Millis = 0

@@ -89,6 +89,7 @@ def build_signal(
     if state is None:
         return Signal(kind=SubjectKind.MONITOR, id=monitor.id, sign=sign, at=at)
     missed = state.trouble is Trouble.MISSED
+    not_started = missed or state.trouble is Trouble.NEVER_REPORTED
     return Signal(
         kind=SubjectKind.MONITOR,
         id=monitor.id,
@@ -97,7 +98,7 @@ def build_signal(
         trouble=state.trouble,
         since=state.since,
         count=max(1, state.misses if missed else state.failures),
-        error=None if missed else state.error,
+        error=state.obstacle if not_started else state.error,
         host=state.host,
         output=None if missed else state.output,
         hint=timezone_hint(monitor.spec, state) if missed else None,
