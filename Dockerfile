@@ -64,6 +64,7 @@ COPY pyproject.toml uv.lock ./
 RUN --mount=type=cache,target=/var/cache/uv --mount=type=secret,id=netrc,target=/root/.netrc \
     uv export --quiet --frozen --no-dev --no-emit-project --output-file /tmp/locked.txt \
         --extra aws --extra google --extra vault --extra otel --extra amqp --extra holidays \
+        --extra kubernetes \
     && uv venv "${VIRTUAL_ENV}" \
     && uv pip install --require-hashes --only-binary :all: --requirement /tmp/locked.txt
 # Compiles the Terraform grammar, which each `tocsin import` would otherwise spend seconds on.

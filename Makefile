@@ -88,7 +88,7 @@ audit: $(SYNCED)  ## Check dependencies for vulnerabilities; fail if offline
 	$(BIN)/python tools/audit.py --uv $(UV) --strict
 
 bench: $(SYNCED)  ## Measure throughput, lateness and footprint
-	@$(PROGRAMS) postgres etcd python39
+	@$(PROGRAMS) postgres etcd python39 kubernetes
 	$(BIN)/python -m bench $(ARGS)
 
 # Profiling another process needs root, or the capability SYS_PTRACE.

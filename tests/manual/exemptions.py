@@ -14,6 +14,7 @@ COMMANDS = {
     r"(pg_dump|pg_restore|psql) ": "run by tests/postgres/test_backup.py",
     r"sudo (python3 tocsin\.pyz |tocsin runner )": "run by tests/hosts/test_replace_cron.py",
     r"tocsin import purge\.txt ": "run by tests/hosts/test_timers.py",
+    r"tocsin watch kubernetes": "needs a cluster; run by tests/watchers/test_kubernetes.py",
     r"tocsin doctor": "its exit code depends on the machine; run by tests/cli/test_doctor.py",
     r"tocsin serve .*--(cluster|etcd) ": "needs other machines; only the options are checked",
 }

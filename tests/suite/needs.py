@@ -243,6 +243,15 @@ class Cron(Program):
         return next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 
 
+class GoCron(Program):
+    """Go, and the source of the library with which Kubernetes reads schedules."""
+
+    gopath = Path("/usr/share/gocode")
+
+    def is_present(self) -> bool:
+        return super().is_present() and (self.gopath / "src/github.com/robfig/cron").is_dir()
+
+
 class History(Program):
     """Git and the commits of earlier releases, which an archive or a shallow clone lacks."""
 
@@ -337,6 +346,7 @@ class SystemdHost(Program):
 
 POSTGRES = Postgres("postgres", apt="postgresql", conda="postgresql=18", brew="postgresql@18")
 CHROMIUM = Chromium("chromium", apt="chromium", brew="--cask google-chrome")
+GO_CRON = GoCron("go-cron", "go", apt="golang-go golang-github-robfig-cron-dev")
 ROTEL_WHEEL = RotelWheel("rotel")
 ROTEL = Rotel("rotel", apt=f"libpython3.{sys.version_info.minor}")
 
@@ -351,6 +361,7 @@ NEEDS: dict[str, Need] = {
         Peers("peers"),
         POSTGRES,
         CHROMIUM,
+        GO_CRON,
         ROTEL if ROTEL_WHEEL.is_present() else ROTEL_WHEEL,
         History("git", apt="git", brew="git"),
         Promtool("promtool", apt="prometheus", conda="prometheus", brew="prometheus"),

@@ -102,6 +102,21 @@ networkPolicy:
               - fe80::/10
               - fd00:ec2::/32
 
+# Monitors every CronJob of this cluster; see docs/monitoring/kubernetes.md of Tocsin.
+watcher:
+  enabled: false
+  # A key of Tocsin with the action ping: {name: tocsin-watcher, key: key}. By default
+  # TOCSIN_BOOTSTRAP_KEY of the chart's secret, which is an admin's.
+  keySecret: {}
+  # More options of `tocsin watch kubernetes`, such as [--name, production].
+  args: []
+  resources:
+    requests:
+      cpu: 50m
+      memory: 128Mi
+    limits:
+      memory: 512Mi
+
 # The next two need the Prometheus operator. `labels` are what your Prometheus selects by, such as
 # {release: prometheus}.
 serviceMonitor:

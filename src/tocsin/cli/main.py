@@ -40,6 +40,7 @@ from tocsin.cli.rehearse import command as rehearse
 from tocsin.cli.reliability import command as reliability
 from tocsin.cli.runners import commands as runners
 from tocsin.cli.sources import commands as sources
+from tocsin.cli.watch import command as watch
 from tocsin.standalone.runner.options import HELP as RUNNER_HELP
 
 EPILOG = (
@@ -110,6 +111,7 @@ for _name, _group in {
     "jobs": jobs.app,
     "monitors": monitors.app,
     "sources": sources.app,
+    "watch": watch.app,
     "executions": executions.app,
     "runners": runners.app,
     "incidents": incidents.app,

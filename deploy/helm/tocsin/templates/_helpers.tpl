@@ -10,6 +10,12 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{/* Another name than the nodes', so that their Service does not select the watcher. */}}
+{{- define "tocsin.watcherSelector" -}}
+app.kubernetes.io/name: {{ .Chart.Name }}-watcher
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
 {{- define "tocsin.labels" -}}
 {{ include "tocsin.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}

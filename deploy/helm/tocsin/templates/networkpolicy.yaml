@@ -10,10 +10,15 @@ spec:
   policyTypes:
     - Ingress
     - Egress
+  {{- $from := .Values.networkPolicy.from }}
+  {{- if .Values.watcher.enabled }}
+  {{- $labels := include "tocsin.watcherSelector" . | fromYaml }}
+  {{- $from = append (default list $from) (dict "podSelector" (dict "matchLabels" $labels)) }}
+  {{- end }}
   {{- /* A rule with an empty `from` would admit everybody. */}}
-  {{- if .Values.networkPolicy.from }}
+  {{- if $from }}
   ingress:
-    - from: {{- toYaml .Values.networkPolicy.from | nindent 8 }}
+    - from: {{- toYaml $from | nindent 8 }}
       ports:
         - protocol: TCP
           port: http

@@ -1,0 +1,1 @@
+"""``tocsin watch``: sources that follow another scheduler from outside."""

@@ -1,0 +1,79 @@
+"""The ``tocsin watch`` commands."""
+
+import signal
+import sys
+from pathlib import Path
+from typing import Annotated
+
+import typer
+
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.groups import create_command_group
+from tocsin.cli.common.parameters import DEFAULT_SERVER, Server, complete_zones
+
+app = create_command_group("Monitor every job of another scheduler.")
+
+
+@app.command("kubernetes")
+def watch_kubernetes(
+    *,
+    name: Annotated[
+        str, typer.Option("--name", help="Name of the source. Each cluster needs its own.")
+    ] = "kubernetes",
+    kubeconfig: Annotated[
+        Path | None,
+        typer.Option(
+            "--kubeconfig",
+            help="By default KUBECONFIG, ~/.kube/config or the pod's service account.",
+        ),
+    ] = None,
+    context: Annotated[
+        str | None, typer.Option("--context", help="The kubeconfig's context to use.")
+    ] = None,
+    kube_namespace: Annotated[
+        str | None,
+        typer.Option("--kube-namespace", help="Watch only this namespace of the cluster."),
+    ] = None,
+    timezone: Annotated[
+        str,
+        typer.Option(
+            "--timezone",
+            help="The controller manager's time zone, for CronJobs without timeZone.",
+            autocompletion=complete_zones,
+        ),
+    ] = "UTC",
+    interval: Annotated[
+        str, typer.Option("--interval", help="How often to contact the server: 1s to 10m.")
+    ] = "15s",
+    server: Server = DEFAULT_SERVER,
+) -> None:
+    """Give every CronJob a monitor, and report its runs until stopped."""
+    from tocsin.cli.remote.client import Client
+    from tocsin.domain.duration import parse_duration
+    from tocsin.domain.extras import install_command, is_installed
+    from tocsin.domain.instant import MINUTE, SECOND
+    from tocsin.domain.schedule.zones import zone_offsets
+
+    try:
+        period = parse_duration(interval)
+    except ValueError as error:
+        raise usage_error(f"--interval: {error}") from None
+    if not SECOND <= period <= 10 * MINUTE:
+        raise usage_error(f"--interval: {interval} is not between 1s and 10m")
+    try:
+        zone_offsets(timezone)
+    except ValueError as error:
+        raise usage_error(f"--timezone: {error}") from None
+    if not is_installed("kubernetes"):
+        hint = f"Add it with: {install_command('kubernetes')}"
+        raise usage_error("this command needs the extra kubernetes", hint=hint)
+    from tocsin.cli.watch.kubernetes.streams import connect
+    from tocsin.cli.watch.kubernetes.watcher import watch
+    from tocsin.cli.watch.sender import SourceSender
+
+    api = connect(kubeconfig, context)
+    # The first process of a container ignores a signal that it has no handler for.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    with Client(server) as client:
+        sender = SourceSender(client, name, kind="kubernetes", interval=period)
+        watch(api, sender, namespace=kube_namespace, timezone=timezone)

@@ -1,0 +1,1 @@
+"""The source for the CronJobs of a Kubernetes cluster."""

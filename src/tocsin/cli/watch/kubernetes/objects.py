@@ -1,0 +1,188 @@
+"""The few fields of Kubernetes objects that the watcher keeps in memory."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from msgspec import Struct
+
+from tocsin.domain.instant import SECOND, Millis, parse_instant
+from tocsin.domain.schedule.cron_syntax_and_day_rule import MACROS
+from tocsin.importers.errors import Untranslatable
+from tocsin.importers.formats.schedules import convert_go_cron
+
+Object = Mapping[str, Any]
+
+ANNOTATION = "tocsin/"
+_LISTS = frozenset({"tags", "channels"})
+_NUMBERS = frozenset({"failures", "misses"})
+_TEXTS = frozenset({"grace", "longest-run", "owner", "description"})
+_MAX_MESSAGE = 300
+
+
+class CronJob(Struct, frozen=True):
+    """A CronJob, with its entry in the inventory."""
+
+    key: str
+    entry: dict[str, Any]
+    scheduled_at: Millis | None
+    succeeded_at: Millis | None
+
+
+class Job(Struct, frozen=True):
+    """A Job that a CronJob owns."""
+
+    cron_job: str
+    """The owner's UID."""
+    run: str
+    created_at: Millis
+    ended_at: Millis | None
+    failure: str | None
+    has_retried: bool
+
+
+class Pod(Struct, frozen=True):
+    """A pod of a Job, or the event that explains why the Job could not create one."""
+
+    job: str
+    """The owner's UID."""
+    created_at: Millis
+    started_at: Millis | None = None
+    waiting: str | None = None
+    failure: str | None = None
+    has_restarted: bool = False
+
+
+class Lease(Struct, frozen=True):
+    """The lease that the leading controller manager renews."""
+
+    renewed_at: Millis
+    duration: Millis
+
+
+def translate_schedule(expression: str, timezone: str) -> dict[str, str]:
+    """Return a schedule that expects only runs which Kubernetes starts."""
+    schedule = convert_go_cron(expression, timezone)
+    if "cron" in schedule and schedule["timezone"] not in {"UTC", "Etc/UTC"}:
+        # With seconds, a time that a clock change skips is not due, as in Kubernetes.
+        schedule["cron"] = f"0 {MACROS.get(schedule['cron'], schedule['cron'])}"
+    return schedule
+
+
+def scheduled_run(key: str, scheduled_at: Millis) -> str:
+    """Return the name that Kubernetes gives a CronJob's Job, which is also its run id."""
+    return f"{key.partition('.')[2]}-{scheduled_at // (60 * SECOND)}"
+
+
+def read_cron_job(resource: Object, timezone: str) -> CronJob | None:
+    """Read a CronJob; ``None`` if an annotation excludes it."""
+    metadata, spec, status = resource["metadata"], resource["spec"], resource.get("status", {})
+    settings = {
+        name.removeprefix(ANNOTATION): value
+        for name, value in metadata.get("annotations", {}).items()
+        if name.startswith(ANNOTATION)
+    }
+    if settings.pop("ignore", None) == "true":
+        return None
+    key = f"{metadata['namespace']}.{metadata['name']}"
+    entry: dict[str, Any] = {"key": key, "enabled": not spec.get("suspend")}
+    try:
+        entry["schedule"] = translate_schedule(spec["schedule"], spec.get("timeZone") or timezone)
+    except Untranslatable as error:
+        entry["problem"] = str(error)
+    for name, value in sorted(settings.items()):
+        if name in _LISTS:
+            entry[name] = value.replace(",", " ").split()
+        elif name in _NUMBERS and value.isdecimal() and len(value) < 10:
+            entry[name] = int(value)
+        elif name in _NUMBERS | _TEXTS:
+            entry[name.replace("-", "_")] = value[:1_000]
+        else:  # The server drops an unknown field, and warns about it.
+            entry[ANNOTATION + name] = True
+    return CronJob(
+        key, entry, _read_time(status, "lastScheduleTime"), _read_time(status, "lastSuccessfulTime")
+    )
+
+
+def read_job(resource: Object) -> Job | None:
+    """Read a Job; ``None`` unless a CronJob owns it."""
+    metadata = resource["metadata"]
+    if (owner := _find_owner(metadata, "CronJob")) is None:
+        return None
+    ended_at = failure = None
+    status = resource.get("status", {})
+    for condition in status.get("conditions") or ():
+        if condition["status"] == "True" and condition["type"] in {"Complete", "Failed"}:
+            ended_at = _read_time(status, "completionTime") or _read_time(
+                condition, "lastTransitionTime"
+            )
+            failure = (_describe(condition) or "Failed") if condition["type"] == "Failed" else None
+    # Unlike a UID, a name can be derived once its Job is gone. Manual Jobs may reuse theirs.
+    is_scheduled = metadata["name"].removeprefix(f"{owner['name']}-").isdecimal()
+    run = metadata["name"] if is_scheduled else metadata["uid"]
+    created_at = parse_instant(metadata["creationTimestamp"])
+    return Job(owner["uid"], run, created_at, ended_at, failure, bool(status.get("failed")))
+
+
+def read_pod(resource: Object) -> Pod | None:
+    """Read a pod; ``None`` unless a Job owns it."""
+    metadata, status = resource["metadata"], resource.get("status", {})
+    if (owner := _find_owner(metadata, "Job")) is None:
+        return None
+    starts, waits, failures = [], [], []
+    containers = *status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())
+    for container in containers:
+        state, before = container.get("state", {}), container.get("lastState", {})
+        ended = state.get("terminated") or before.get("terminated") or {}
+        starts += [_read_time(each, "startedAt") for each in (state.get("running", {}), ended)]
+        waits.append(_describe(state.get("waiting", {})))
+        if code := ended.get("exitCode"):
+            detail = _describe(ended)
+            failure = f"container {container['name']} exited with status {code}"
+            failures.append(f"{failure} ({detail})" if detail not in {None, "Error"} else failure)
+    for condition in status.get("conditions") or ():
+        if (condition["type"], condition["status"]) == ("PodScheduled", "False"):
+            waits.append(_describe(condition))
+        elif (condition["type"], condition["status"]) == ("DisruptionTarget", "True"):
+            failures.insert(0, _describe(condition) or "the pod was disrupted")
+    if status.get("phase") == "Failed" and (reason := _describe(status)):
+        failures.insert(0, reason)
+    if "deletionTimestamp" in metadata and status.get("phase") != "Failed":
+        failures.append("its pod was deleted")
+    if status.get("phase") == "Pending":
+        waits.append("the pod is pending")
+    return Pod(
+        owner["uid"],
+        parse_instant(metadata["creationTimestamp"]),
+        started_at=min(filter(None, starts), default=None),
+        waiting=next(filter(None, waits), None),
+        failure=next(iter(failures), None),
+        has_restarted=any(container.get("restartCount") for container in containers),
+    )
+
+
+def read_refusal(event: Object) -> Pod:
+    """Read a Job's ``FailedCreate`` event as a pod that waits, and is older than any real one."""
+    return Pod(event["involvedObject"].get("uid", ""), 0, waiting=_describe(event))
+
+
+def read_lease(resource: Object) -> Lease:
+    """Read a lease."""
+    spec = resource["spec"]
+    return Lease(_read_time(spec, "renewTime") or 0, spec.get("leaseDurationSeconds", 15) * SECOND)
+
+
+def _find_owner(metadata: Object, kind: str) -> Object | None:
+    return next(
+        (each for each in metadata.get("ownerReferences", ()) if each["kind"] == kind), None
+    )
+
+
+def _read_time(fields: Object, name: str) -> Millis | None:
+    """Read a timestamp. A container that never started has the epoch, which gives ``None``."""
+    text = fields.get(name)
+    return parse_instant(text) if text and text > "1971" else None
+
+
+def _describe(fields: Object) -> str | None:
+    text = ": ".join(filter(None, (fields.get("reason"), fields.get("message"))))
+    return " ".join(text.split())[:_MAX_MESSAGE] or None

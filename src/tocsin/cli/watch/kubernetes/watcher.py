@@ -1,0 +1,121 @@
+"""The loop of ``tocsin watch kubernetes``."""
+
+import threading
+import time
+from collections.abc import Callable
+from functools import partial
+from typing import Any, NoReturn
+from urllib.parse import quote
+
+from tocsin.cli.common.times import now_ms
+from tocsin.cli.watch.kubernetes import controller, objects
+from tocsin.cli.watch.kubernetes.runs import SETTLE, RunTracker
+from tocsin.cli.watch.kubernetes.streams import Stream
+from tocsin.cli.watch.sender import SourceSender
+from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.sources.names import monitor_name
+
+TICK = 0.25
+
+REPLAY_MARGIN: Millis = MINUTE
+"""Results are not seen in the order of their times. Tocsin ignores those that it already has."""
+
+
+def watch(api: Any, sender: SourceSender, *, namespace: str | None, timezone: str) -> NoReturn:
+    """Follow a cluster. While any of its data is outdated, send nothing, which holds deadlines."""
+    cursor = sender.read_cursor()
+    since = now_ms() - SECOND if cursor is None else cursor - REPLAY_MARGIN
+    runs = RunTracker(since=since, obstacle_after=sender.interval)
+    manager = controller.ControllerTracker(tolerance=2 * sender.interval + SECOND)
+    lock = threading.Lock()
+    streams = _create_streams(
+        api, runs, manager, lock, interval=sender.interval, namespace=namespace, timezone=timezone
+    )
+    for stream in streams:
+        threading.Thread(target=stream.run, name=stream.path, daemon=True).start()
+    entries: list[dict[str, Any]] = []
+    had_controller = False
+    replay_until: Millis | None = None
+    reports = []
+    while True:
+        time.sleep(TICK)
+        if not all(stream.is_current for stream in streams):
+            replay_until = None
+            manager.restart_wait()
+            continue
+        with lock:
+            now, changed = now_ms(), runs.take_entries()
+            entries = entries if changed is None else changed
+            reports += runs.take_reports(now)
+            reports += manager.take_reports(now) if entries else ()
+            has_controller, is_settling = manager.is_visible, runs.is_settling
+        if changed is not None or has_controller != had_controller:
+            parent = monitor_name(sender.name, controller.KEY)
+            sender.set_entries(
+                controller.with_controller(entries, parent) if has_controller else entries
+            )
+            had_controller = has_controller
+        replay_until = replay_until or now + 3 * SETTLE
+        # The results from a gap are sent together, in order, and before the inventory.
+        if not (is_settling and now < replay_until):
+            sender.add_reports(reports)
+            reports.clear()
+            sender.step()
+
+
+def _create_streams(
+    api: Any,
+    runs: RunTracker,
+    manager: controller.ControllerTracker,
+    lock: threading.Lock,
+    *,
+    interval: Millis,
+    namespace: str | None,
+    timezone: str,
+) -> list[Stream[Any]]:
+    def locked(function: Callable[..., None]) -> Callable[..., None]:
+        def call(*arguments: object) -> None:
+            with lock:
+                function(*arguments)
+
+        return call
+
+    scope = f"/namespaces/{quote(namespace, safe='')}" if namespace else ""
+    stream = partial(Stream[Any], api=api, seconds=interval // SECOND)
+    return [
+        stream(
+            path=f"/apis/batch/v1{scope}/cronjobs",
+            read=partial(objects.read_cron_job, timezone=timezone),
+            on_list=locked(runs.set_cron_jobs),
+            on_change=locked(runs.set_cron_job),
+        ),
+        stream(
+            path=f"/apis/batch/v1{scope}/jobs",
+            read=objects.read_job,
+            on_list=locked(runs.set_jobs),
+            on_change=locked(runs.set_job),
+        ),
+        stream(
+            path=f"/api/v1{scope}/pods",
+            selectors={"labelSelector": "job-name", "fieldSelector": "status.phase!=Succeeded"},
+            read=objects.read_pod,
+            on_list=locked(partial(runs.set_pods, refusals=False)),
+            on_change=locked(runs.set_pod),
+        ),
+        stream(
+            path=f"/api/v1{scope}/events",
+            selectors={"fieldSelector": "reason=FailedCreate,involvedObject.kind=Job"},
+            read=objects.read_refusal,
+            on_list=locked(partial(runs.set_pods, refusals=True)),
+            on_change=locked(runs.set_pod),
+            optional=True,
+        ),
+        stream(
+            path="/apis/coordination.k8s.io/v1/namespaces/kube-system/leases",
+            selectors={"fieldSelector": "metadata.name=kube-controller-manager"},
+            read=objects.read_lease,
+            on_list=locked(manager.set_leases),
+            on_change=locked(manager.set_lease),
+            optional=True,
+        ),
+    ]

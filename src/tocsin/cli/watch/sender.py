@@ -1,0 +1,158 @@
+"""A watcher's requests to Tocsin: its reports in order, and then its inventory."""
+
+import json
+import sys
+import time
+from collections import deque
+from collections.abc import Iterable
+from hashlib import sha256
+from typing import Any, Literal
+from uuid import uuid4
+
+from msgspec import Struct
+
+from tocsin.cli.common.failure import CommandFailed
+from tocsin.cli.common.times import now_ms
+from tocsin.cli.remote.api import resource_path
+from tocsin.cli.remote.client import Client
+from tocsin.cli.remote.errors import ApiError
+from tocsin.domain.duration import format_duration
+from tocsin.domain.instant import SECOND, Millis, format_instant
+from tocsin.domain.sources.names import monitor_name, source_tag
+
+MAX_BACKLOG = 50_000
+"""Beyond this many unsent reports, the oldest are dropped."""
+
+_REJECTED = frozenset({400, 409, 413, 422, 507})
+"""Statuses that concern one report, which must not hold up the others."""
+
+
+class Report(Struct, frozen=True):
+    """An event in a run of an entry."""
+
+    key: str
+    status: Literal["started", "succeeded", "failed", "log"]
+    run: str
+    at: Millis
+    error: str | None = None
+    duration: Millis | None = None
+
+
+def log(message: str) -> None:
+    """Write one line to standard error."""
+    sys.stderr.write(f"{format_instant(now_ms())} {' '.join(message.split())}\n")
+    sys.stderr.flush()
+
+
+class SourceSender:
+    """Keeps a source's reports until Tocsin has them. Its cursor is the newest result's time."""
+
+    def __init__(self, client: Client, name: str, *, kind: str, interval: Millis) -> None:
+        client.max_attempts = 1
+        self.name = name
+        self.interval = interval
+        self._client = client
+        self._identity = {"kind": kind, "instance": str(uuid4())}
+        self._backlog: deque[Report] = deque(maxlen=MAX_BACKLOG)
+        self._entries: list[dict[str, Any]] = []
+        self._digest = self._sent_digest = ""
+        self._cursor = now_ms()
+        self._contact_at = self._retry_at = 0.0
+        self._must_replay = False
+        self._problem: str | None = None
+        self._warnings: list[dict[str, str]] = []
+
+    def read_cursor(self) -> Millis | None:
+        """Wait for Tocsin, and return the cursor that an earlier instance left, if any.
+
+        Raises ``ApiError`` if the server refuses the key or the name.
+        """
+        while True:
+            try:
+                cursor = self._put()["cursor"] or ""
+            except CommandFailed as error:
+                if isinstance(error, ApiError) and error.status < 500 and error.status != 429:
+                    raise
+                self._log_problem(error)
+                time.sleep(min(self.interval / SECOND, 5))
+                continue
+            if not cursor.isdecimal():
+                return None
+            self._cursor, self._must_replay = int(cursor), True
+            return self._cursor
+
+    def set_entries(self, entries: list[dict[str, Any]]) -> None:
+        """Replace the inventory."""
+        self._entries = entries
+        self._digest = sha256(json.dumps(entries).encode()).hexdigest()
+
+    def add_reports(self, reports: Iterable[Report]) -> None:
+        """Append reports to the backlog, oldest first."""
+        self._backlog.extend(sorted(reports, key=lambda report: report.at))
+
+    def step(self) -> None:
+        """Send the backlog, and the inventory if it is due. After an error, wait an interval."""
+        if time.monotonic() < self._retry_at:
+            return
+        try:
+            # A paused monitor would ignore the run that a resumed entry starts at once.
+            if self._backlog and self._digest != self._sent_digest and not self._must_replay:
+                self._send_inventory()
+            while self._backlog:
+                self._send_report(self._backlog[0])
+                self._backlog.popleft()
+            if time.monotonic() >= self._contact_at:
+                self._send_inventory()
+        except CommandFailed as error:
+            self._log_problem(error)
+            self._must_replay = True
+            self._retry_at = time.monotonic() + self.interval / SECOND
+
+    def _send_report(self, report: Report) -> None:
+        body = {
+            "status": report.status,
+            "run": report.run,
+            "at": format_instant(report.at),
+            "error": report.error,
+            "monitor": {"tags": [source_tag(self.name)]},
+        }
+        if report.duration is not None:
+            body["duration"] = format_duration(report.duration)
+        path = resource_path("monitors", monitor_name(self.name, report.key), "reports")
+        try:
+            headers = {"Tocsin-Sent-At": format_instant(now_ms())}
+            self._client.call("POST", path, body=body, headers=headers)
+        except ApiError as error:
+            if error.status not in _REJECTED:
+                raise
+            log(f"the server refused a report of {report.key}: {'; '.join(error.reasons)}")
+        if report.status in {"succeeded", "failed"}:
+            self._cursor = max(self._cursor, min(report.at, now_ms()))
+
+    def _send_inventory(self) -> None:
+        began = time.monotonic()
+        fields = {
+            "digest": self._digest,
+            "interval": format_duration(self.interval),
+            "cursor": str(self._cursor),
+        }
+        response = self._put(**fields)
+        if response["entries_needed"]:
+            response = self._put(**fields, entries=self._entries)
+        if self._problem or self._digest != self._sent_digest:
+            log(f"source {self.name}: sent {len(self._entries):,} entries")
+        for warning in response["warnings"]:
+            if warning not in self._warnings:
+                log(f"warning: {warning['key']}: {warning['message']}")
+        self._warnings, self._sent_digest = response["warnings"], self._digest
+        self._problem, self._must_replay = None, False
+        self._contact_at = began + self.interval / SECOND
+
+    def _put(self, **fields: object) -> Any:
+        path = resource_path("sources", self.name)
+        return self._client.call("PUT", path, body={**self._identity, **fields})
+
+    def _log_problem(self, error: CommandFailed) -> None:
+        if (problem := "; ".join(error.reasons)) != self._problem:
+            log(f"{problem}; retrying")
+        self._problem = problem

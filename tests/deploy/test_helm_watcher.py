@@ -1,0 +1,48 @@
+"""The chart's watcher of CronJobs. tests/watchers uses its role in a real cluster."""
+
+import kubernetes_validate
+import pytest
+import yaml
+
+from tests.deploy.helm import ALL, CHART, helm, render
+
+pytestmark = pytest.mark.needs("helm")
+
+ENABLED = {"image": {"repository": "tocsin"}, "existingSecret": "s", "watcher": {"enabled": True}}
+
+
+def render_watcher(values):
+    only = "--namespace=default", "--show-only=templates/watcher.yaml"
+    result = helm("template", "tocsin", str(CHART), *only, values=values)
+    assert result.returncode == 0, result.stderr
+    return {document["kind"]: document for document in yaml.safe_load_all(result.stdout)}
+
+
+def test_one_value_adds_a_watcher_that_only_reads_and_reaches_the_nodes():
+    watcher, chart = render_watcher(ENABLED), render(ENABLED | {"networkPolicy": {"from": []}})
+    rules = watcher["ClusterRole"]["rules"]
+    assert {verb for rule in rules for verb in rule["verbs"]} == {"list", "watch"}
+    pod = watcher["Deployment"]["spec"]["template"]
+    [container] = pod["spec"]["containers"]
+    assert container["args"] == ["watch", "kubernetes"]
+    assert container["env"][0] == {"name": "TOCSIN_SERVER", "value": "http://tocsin:8080"}
+    labels = pod["metadata"]["labels"]
+    assert not chart["Service"]["spec"]["selector"].items() <= labels.items()
+    [ingress] = chart["NetworkPolicy"]["spec"]["ingress"]
+    assert ingress["from"] == [{"podSelector": {"matchLabels": labels}}]
+
+
+def test_the_watcher_is_valid_with_every_value_set():
+    key = {"name": "watcher", "key": "key"}
+    values = {"enabled": True, "keySecret": key, "args": ["--name", "production"]}
+    watcher = render_watcher(ALL | {"watcher": values})
+    for document in watcher.values():
+        kubernetes_validate.validate(document, "1.37", strict=True)
+    [container] = watcher["Deployment"]["spec"]["template"]["spec"]["containers"]
+    assert container["args"][2:] == values["args"]
+    assert container["env"][1]["valueFrom"] == {"secretKeyRef": key}
+
+
+def test_a_watcher_without_a_key_is_rejected():
+    result = helm("template", "tocsin", str(CHART), values=ALL | {"watcher": {"enabled": True}})
+    assert "watcher.keySecret: the watcher needs a key" in result.stderr

@@ -1,0 +1,324 @@
+"""``tocsin watch kubernetes`` between a real control plane and a real node, with a webhook."""
+
+import json
+import signal
+from contextlib import ExitStack
+from itertools import count
+
+import pytest
+import yaml
+
+from tests.deploy.helm import CHART, helm
+from tests.support.cron_jobs import LEAP_DAY, Namespace, control_plane, watching
+from tests.support.listener import listening
+from tests.support.process import Tocsin, free_port, now_ms, wait_until
+from tests.support.proxy import Proxy
+
+pytestmark = pytest.mark.needs("kubernetes", "etcd")
+exhaustive = pytest.mark.exhaustive
+
+NUMBERS = count()
+
+
+@pytest.fixture(scope="module")
+def plane(tmp_path_factory):
+    with control_plane(tmp_path_factory.mktemp("kubernetes")) as started:
+        started.start_controller()
+        yield started
+
+
+class Scene:
+    """A namespace of the cluster, and a node of its own that monitors it."""
+
+    def __init__(self, plane, home, stack):
+        self.plane, self.stack = plane, stack
+        self.cluster = Namespace(plane, f"team{next(NUMBERS)}")
+        self.hook = stack.enter_context(listening())
+        self.node = Tocsin(home, options=("--port", str(free_port())))
+        stack.callback(self.node.close)
+        stack.callback(self.cluster.call, "DELETE", f"{self.cluster.batch}/cronjobs")
+        self.node.start()
+        channel = {"name": "hook", "kind": "webhook", "settings": {"url": self.hook.url()}}
+        self.node.post("/channels", channel | {"default": True})
+        self.key = self.node.post(
+            "/keys", {"name": "watcher", "role": "operator", "actions": ["ping"]}
+        )["key"]
+
+    def watch(self, *options, token="admin", everywhere=False, port=None):
+        scope = () if everywhere else (f"--kube-namespace={self.cluster.name}",)
+        config = self.plane.kubeconfig(token, port=port)
+        started = watching(self.node, self.key, config, "--interval=1s", *scope, *options)
+        return self.stack.enter_context(started)
+
+    def monitor(self, name):
+        response = self.node.client.get(f"/api/v1/monitors/kubernetes.{self.cluster.name}.{name}")
+        return response.json() if response.is_success else {}
+
+    def wait(self, name, health):
+        wait_until(lambda: self.monitor(name).get("health") == health, f"{name} {health}", poll=0.2)
+
+    def statuses(self, name):
+        reports = self.node.get(f"/monitors/{self.monitor(name)['name']}/reports")["items"]
+        return [report["status"] for report in reports]
+
+    def wait_report(self, name, status):
+        wait_until(lambda: status in self.statuses(name), f"{name} {status}", poll=0.2)
+
+    def wait_source(self, check, what):
+        wait_until(lambda: check(self.node.get("/sources/kubernetes")), what, poll=0.2)
+
+    def messages(self):
+        return [json.loads(seen.body) for seen in self.hook.seen]
+
+    def alerts(self):
+        """The subjects of all messages, by the last part of their names."""
+        return {
+            subject["name"].rpartition(".")[2]: subject
+            for message in self.messages()
+            for subject in message["data"]["incident"]["subjects"]
+        }
+
+    def wait_alert(self, name):
+        return wait_until(lambda: self.alerts().get(name), f"an alert for {name}", poll=0.2)
+
+    def assert_one_alert(self, name, trouble, cause):
+        subject = self.wait_alert(name)
+        assert subject["trouble"] == trouble
+        assert cause in (subject["error"] or "")
+        assert list(self.alerts()) == [name]
+        assert [message["type"] for message in self.messages()] == ["incident.opened"]
+        assert len(self.node.get("/incidents")["items"]) == 1
+
+    def assert_no_alert(self):
+        """A later miss proves that deadlines apply again, and that messages are delivered."""
+        self.cluster.create("sentinel", "@every 2s", settings={"grace": "1s"})
+        self.assert_one_alert("sentinel", "never_reported", "")
+
+    def succeed_and_vanish(self, name, pod):
+        """End a run, and delete its Job as soon as the CronJob has recorded the success."""
+        cluster = self.cluster
+        cluster.finish(pod)
+        path = f"{cluster.batch}/cronjobs/{name}"
+        wait_until(lambda: "lastSuccessfulTime" in cluster.call("GET", path)["status"], "a success")
+        job = f"{cluster.batch}/jobs/{pod.rpartition('-')[0]}"
+        cluster.call("DELETE", job, propagationPolicy="Background")
+
+    def pass_deadline(self, seconds):
+        deadline = now_ms() + seconds * 1_000
+        wait_until(lambda: now_ms() > deadline, "the deadline", poll=0.2)
+
+
+@pytest.fixture
+def scene(plane, tmp_path):
+    with ExitStack() as stack:
+        yield Scene(plane, tmp_path, stack)
+        print((tmp_path / "watcher.log").read_text())
+
+
+def begin(scene, name, **options):
+    """Create a CronJob, wait for its monitor, and return the pod of a run."""
+    scene.cluster.create(name, **options)
+    scene.wait(name, "new")
+    scene.cluster.make_due(name)
+    return scene.cluster.pod(name)
+
+
+def test_a_failed_job_alerts_once_with_its_cause(scene):
+    scene.watch()
+    pod = begin(scene, "backup", settings={"tags": "team:data, nightly", "grace": "7m"})
+    scene.cluster.start(pod)
+    scene.wait("backup", "up")
+    scene.cluster.finish(pod, 137, "OOMKilled")
+    cause = "container main exited with status 137 (OOMKilled); BackoffLimitExceeded"
+    scene.assert_one_alert("backup", "failed", cause)
+    monitor = scene.monitor("backup")
+    assert set(monitor["tags"]) == {"source:kubernetes", "team:data", "nightly"}
+    assert (monitor["grace"], monitor["schedule"]["cron"]) == ("7m", LEAP_DAY)
+
+
+@exhaustive
+def test_a_killed_pod_alerts_once_even_if_its_job_vanishes_and_the_watcher_restarts(scene):
+    watcher = scene.watch()
+    pod = begin(scene, "backup", job={"ttlSecondsAfterFinished": 0})
+    scene.cluster.start(pod)
+    scene.wait("backup", "up")
+    scene.cluster.call("DELETE", f"{scene.cluster.core}/pods/{pod}")
+    scene.assert_one_alert("backup", "failed", "its pod was deleted")
+    watcher.kill()
+    scene.watch()
+    scene.wait_source(lambda source: len(source["instances"]) == 2, "the new watcher")
+    scene.assert_one_alert("backup", "failed", "its pod was deleted")
+
+
+@exhaustive
+def test_a_failure_during_an_outage_of_the_watcher_counts_once_and_a_manual_job_recovers(scene):
+    watcher = scene.watch()
+    pod = begin(scene, "backup", settings={"failures": "1"})
+    watcher.kill()
+    scene.cluster.finish(pod, 3, "Error")
+    watcher = scene.watch()
+    scene.assert_one_alert("backup", "failed", "exited with status 3")
+    watcher.kill()
+    scene.watch()
+    scene.cluster.create("marker")
+    scene.wait("marker", "new")
+    scene.assert_one_alert("backup", "failed", "exited with status 3")
+    assert scene.node.get("/incidents")["items"][0]["subjects"][0]["count"] == 1
+
+    parent = scene.cluster.call("GET", f"{scene.cluster.batch}/cronjobs/backup")
+    owner = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "backup"}
+    owners = [owner | {"uid": parent["metadata"]["uid"]}]
+    job = parent["spec"]["jobTemplate"] | {"metadata": {"name": "again", "ownerReferences": owners}}
+    scene.cluster.call("POST", f"{scene.cluster.batch}/jobs", job)
+    scene.cluster.finish(scene.cluster.pod("again"))
+    scene.wait("backup", "up")
+
+
+@exhaustive
+def test_a_pod_that_cannot_start_alerts_once_with_its_reason(scene):
+    scene.watch()
+    scene.cluster.create(
+        "backup", "@every 6s", settings={"grace": "8s"}, concurrencyPolicy="Forbid"
+    )
+    waiting = {"reason": "ImagePullBackOff", "message": "no such image"}
+    scene.cluster.set_state(scene.cluster.pod("backup"), "Pending", waiting=waiting)
+    scene.assert_one_alert("backup", "never_reported", "ImagePullBackOff: no such image")
+
+
+@exhaustive
+def test_a_refused_pod_alerts_once_with_its_reason(scene):
+    labels = {"pod-security.kubernetes.io/enforce": "restricted"}
+    scene.cluster.call("PATCH", scene.cluster.core, {"metadata": {"labels": labels}})
+    scene.watch()
+    scene.cluster.create("backup", "@every 6s", settings={"grace": "8s"})
+    scene.assert_one_alert("backup", "never_reported", "violates PodSecurity")
+
+
+@exhaustive
+def test_a_cron_job_that_never_ran_alerts_once(scene):
+    scene.watch()
+    scene.cluster.create("backup", "@every 6s", settings={"grace": "4s"}, startingDeadlineSeconds=0)
+    scene.assert_one_alert("backup", "never_reported", "")
+
+
+@exhaustive
+def test_a_retry_that_succeeds_and_a_suspended_cron_job_do_not_alert(scene):
+    scene.watch()
+    scene.cluster.create("suspended", "@every 2s", settings={"grace": "1s"}, suspend=True)
+    scene.cluster.create("ignored", "@every 2s", settings={"grace": "1s", "ignore": "true"})
+    scene.cluster.finish(begin(scene, "backup", job={"backoffLimit": 1}), 1, "Error")
+    scene.cluster.finish(scene.cluster.pod("backup"))
+    scene.wait_report("backup", "succeeded")
+    assert "failed" not in scene.statuses("backup")
+    assert scene.monitor("suspended")["health"] == "paused"
+    assert scene.monitor("ignored") == {}
+    scene.assert_no_alert()
+
+
+@exhaustive
+def test_a_rolling_deploy_of_the_watcher_and_its_rollback_do_not_alert(scene):
+    old = scene.watch()
+    pod = begin(scene, "backup")
+    scene.cluster.start(pod)
+    scene.wait("backup", "up")
+
+    def wait_zone(zone):
+        wait_until(lambda: scene.monitor("backup")["schedule"]["timezone"] == zone, zone, poll=0.2)
+
+    new = scene.watch("--timezone=Asia/Tokyo")
+    wait_zone("Asia/Tokyo")
+    old.terminate()
+    assert old.wait(30) == 0
+    scene.watch()
+    wait_zone("UTC")
+    scene.cluster.finish(pod)
+    scene.wait_report("backup", "succeeded")
+    new.terminate()
+    scene.assert_no_alert()
+
+
+@exhaustive
+@pytest.mark.parametrize("absent", ["watcher", "tocsin"])
+def test_a_run_during_a_short_outage_does_not_alert(scene, absent):
+    watcher = scene.watch()
+    cluster = scene.cluster
+    scene.cluster.create("backup", "@every 15s", settings={"grace": "4s"})
+    scene.cluster.create("vanishes", "@every 15s", settings={"grace": "4s"})
+    scene.wait("backup", "new")
+    scene.wait("vanishes", "new")
+    (watcher if absent == "watcher" else scene.node).kill()
+    pods = {name: cluster.pod(name) for name in ("backup", "vanishes")}
+    for name in pods:
+        cluster.edit(name, schedule="@every 1h")
+    cluster.finish(pods["backup"])
+    scene.succeed_and_vanish("vanishes", pods["vanishes"])
+    scene.pass_deadline(6)
+    scene.watch() if absent == "watcher" else scene.node.start()
+    for name in ("backup", "vanishes"):
+        scene.wait(name, "up")
+        assert scene.statuses(name).count("succeeded") == 1
+    scene.assert_no_alert()
+
+
+@exhaustive
+def test_a_partition_from_kubernetes_silences_the_source_and_does_not_alert(scene):
+    proxy = Proxy(scene.plane.client.base_url.port)
+    scene.stack.callback(proxy.close)
+    scene.watch(port=proxy.port)
+    pod = begin(scene, "backup", settings={"longest-run": "15s"})
+    scene.cluster.start(pod)
+    scene.wait("backup", "up")
+    proxy.hold()
+    scene.succeed_and_vanish("backup", pod)
+    scene.wait("backup", "unknown")
+    scene.pass_deadline(15)  # of the run, and of the controller's lease
+    proxy.reset()
+    proxy.release()
+    scene.wait_report("backup", "succeeded")
+    scene.assert_no_alert()
+
+
+@exhaustive
+@pytest.mark.needs("helm")
+def test_the_role_of_the_chart_suffices_and_without_it_the_watcher_is_silent(scene):
+    values = {"image": {"repository": "t"}, "existingSecret": "t", "watcher": {"enabled": True}}
+    options = f"--namespace={scene.cluster.name}", "--show-only=templates/watcher.yaml"
+    rendered = helm("template", "tocsin", str(CHART), *options, values=values)
+    account, role, binding, deployment = yaml.safe_load_all(rendered.stdout)
+    call, rbac = scene.cluster.call, "/apis/rbac.authorization.k8s.io/v1"
+    call("POST", f"{scene.cluster.core}/serviceaccounts", account)
+    call("POST", f"{rbac}/clusterroles", role)
+    call("POST", f"/apis/apps/v1/namespaces/{scene.cluster.name}/deployments", deployment)
+    path = f"{scene.cluster.core}/serviceaccounts/tocsin-watcher/token"
+    scene.watch(token=call("POST", path, {})["status"]["token"], everywhere=True)
+    log = scene.node.home / "watcher.log"
+    wait_until(lambda: 'cannot list resource "cronjobs"' in log.read_text(), "the refusal")
+    assert scene.node.get("/sources")["items"] == []
+
+    call("POST", f"{rbac}/clusterrolebindings", binding)
+    scene.cluster.finish(begin(scene, "backup"), 2, "Error")
+    scene.assert_one_alert("backup", "failed", "exited with status 2")
+    assert scene.monitor("backup")["parent"] == "kubernetes.controller-manager"
+
+
+@exhaustive
+def test_a_hung_controller_manager_opens_one_incident_with_the_cause(scene):
+    scene.watch()
+    scene.cluster.create("marker")
+    wait_until(lambda: scene.monitor("marker").get("parent"), "the controller's lease", poll=0.2)
+    scene.plane.controller.send_signal(signal.SIGSTOP)
+    try:
+        for name in ("first", "second"):
+            scene.cluster.create(name, "@every 5s", settings={"grace": "25s"})
+        scene.assert_one_alert("controller-manager", "failed", "has stopped or hangs")
+
+        def count_subjects():
+            return [each["subject_count"] for each in scene.node.get("/incidents")["items"]]
+
+        wait_until(lambda: sum(count_subjects()) == 3, "both misses", poll=0.2)
+        assert count_subjects() == [3]
+    finally:
+        scene.plane.controller.kill()
+        scene.plane.start_controller()
+    path = "/monitors/kubernetes.controller-manager"
+    wait_until(lambda: scene.node.get(path)["health"] == "up", "its recovery", poll=0.2)
