@@ -11,10 +11,13 @@ from tests.api.resources.plans import API, job, send
 from tests.support.workers import AMPLE
 from tocsin.domain.access.audit import Actor
 from tocsin.domain.errors import CapacityExceeded
+from tocsin.node.options import worker_limits
+from tocsin.node.settings import Settings
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resources.configuration_handlers import PoolHandler
 from tocsin.services.workers import pool
-from tocsin.services.workers.pool import WorkerLimits, WorkerPool
+from tocsin.services.workers.pool import MIB, WorkerLimits, WorkerPool
+from tocsin.services.workers.process import WorkerProcess
 
 FILE = orjson.dumps({"resources": {"jobs": [job("a")]}})
 
@@ -95,6 +98,27 @@ async def test_endless_work_is_stopped_at_the_time_limit():
         async with workers.turn(CallerScope()) as turn:
             await turn.call(sum, itertools.repeat(0))
     assert turn.process.has_ended
+
+
+def test_the_memory_limit_is_the_containers_unless_it_is_set(monkeypatch):
+    monkeypatch.setattr("tocsin.node.options.memory_limit", lambda: 1_024 * MIB)
+    assert worker_limits(Settings()).memory == 1_024 * MIB
+    shared = Settings(memory_limit="2GiB", processes=4, database="postgresql://db/tocsin")
+    assert worker_limits(shared).memory == 512 * MIB
+
+
+async def test_only_the_larger_worker_is_stopped_when_memory_is_short(monkeypatch):
+    monkeypatch.setattr(pool, "used_memory", lambda _: 100 * MIB)
+    monkeypatch.setattr(WorkerProcess, "memory", 0)
+    workers = WorkerPool(WorkerLimits(memory=1_000 * MIB, timeout=AMPLE.timeout))
+    async with (
+        workers.turn(CallerScope(namespace="a")) as small,
+        workers.turn(CallerScope(namespace="b")) as large,
+    ):
+        small.process.memory, large.process.memory = 101 * MIB, 600 * MIB
+        await asyncio.sleep(0)
+        assert (small.failure, large.failure.limit) == (None, "memory")
+    workers.close()
 
 
 async def test_a_killed_worker_fails_its_request_only(api):

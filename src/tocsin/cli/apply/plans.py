@@ -16,6 +16,9 @@ _INTERRUPTED = (
     "The same command shows and applies what is left."
 )
 
+_STATE_OUTCOME = ("capacity_exceeded", "worker_failed")
+"""The errors whose message says whether anything was changed."""
+
 
 def request_plan(client: Client, request: Mapping[str, Any]) -> Plan:
     """Ask the server what applying a file would do."""
@@ -32,7 +35,9 @@ def apply_plan(client: Client, request: Mapping[str, Any], plan: Plan) -> Plan:
     try:
         done: Plan = client.call("POST", "/apply", body={**request, "if_versions": versions})
     except CommandFailed as error:
-        if not isinstance(error, ApiError) or error.status >= 500:
+        if not isinstance(error, ApiError) or (
+            error.status >= 500 and error.problem.get("code") not in _STATE_OUTCOME
+        ):
             error.hint = _INTERRUPTED
         raise
     return done
