@@ -11,6 +11,7 @@ from tests.aged.rows import first_row, insert
 from tests.api.harness import JOBS
 from tests.support.build import DAY, NOW
 from tests.support.scale import sampled
+from tests.support.workers import workers_in_this_process
 from tocsin.domain.executions.model import execution_id
 from tocsin.domain.instant import format_instant
 from tocsin.domain.jobs.model import JobStatus
@@ -83,7 +84,8 @@ async def test_no_request_costs_more_with_more_old_jobs(installation, monkeypatc
     meter = Meter(api.store)
     for numbers in (range(600), range(600, 3_000)):
         await add_old_jobs(api, row, status, numbers)
-        costs.append(await measure_requests(installation, meter, requests))
+        with workers_in_this_process(api.context.services.workers):
+            costs.append(await measure_requests(installation, meter, requests))
     # Plans may differ by a lookup for each job in a step of 202. Reading all jobs adds 2,400.
     require_same_cost(*costs, slack=250)
 
