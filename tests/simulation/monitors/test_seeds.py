@@ -10,7 +10,7 @@ from tests.simulation.monitors.world import open_world
 from tests.support.scale import seeds
 
 
-@pytest.mark.parametrize("seed", seeds(20))
+@pytest.mark.parametrize("seed", [*seeds(20), 117])
 async def test_a_monitor_follows_the_three_rules(seed):
     async with open_world() as world:
         try:

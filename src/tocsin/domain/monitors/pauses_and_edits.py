@@ -104,10 +104,10 @@ def _apply_schedule(
     if spec.schedule == before.schedule or state.health is Health.PAUSED:
         same = replace(state, check_at=next_check(spec, state))
         return MonitorUpdate(state=same)
+    if before.schedule is None and state.began_at is None:  # The wait for a first run begins now.
+        state = replace(state, counted_from=now, overdue=None)
     # The new schedule applies from now on, or from when a run became overdue.
     overdue = find_overdue(before, state, now)
-    if before.schedule is None and state.began_at is None:
-        state = replace(state, counted_from=now)
     earliest = now if overdue is None else overdue.since
     due = due_not_before(spec, _due_after_last_run(monitor, state), earliest)
     after = replace(state, due_at=due, overdue=overdue, offsets=())
