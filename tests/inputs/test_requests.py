@@ -18,7 +18,7 @@ from tests.support import scale
 FLOOR = 0.02
 """A request is compared with a smaller one if it takes longer than this."""
 
-MAX_HEAD = 20_000
+MAX_HEAD = 14_000
 """The longest parameter, of which the escaped form fits into the head of a request."""
 
 
