@@ -33,6 +33,7 @@ from tocsin.client import Unauthorized as Unauthorized
 from tocsin.client import Unreachable as Unreachable
 from tocsin.client import monitored as monitored
 from tocsin.client import verify as verify
+from tocsin.client import watch as watch
 from tocsin.node.embedded.declared import scheduled as scheduled
 from tocsin.node.embedded.node import Node as Node
 

@@ -15,6 +15,7 @@ COMMANDS = {
     r"sudo (python3 tocsin\.pyz |tocsin runner )": "run by tests/hosts/test_replace_cron.py",
     r"tocsin import purge\.txt ": "run by tests/hosts/test_timers.py",
     r"tocsin watch kubernetes": "needs a cluster; run by tests/watchers/test_kubernetes.py",
+    r"(\w+=\S+ )*celery ": "does not end; run by test_celery.py",
     r"tocsin doctor": "its exit code depends on the machine; run by tests/cli/test_doctor.py",
     r"tocsin serve .*--(cluster|etcd) ": "needs other machines; only the options are checked",
 }
@@ -23,6 +24,7 @@ BLOCKS = {
     ("", r"cli +commands"): "diagram of the layers",
     ("nginx", r"server "): "run by tests/e2e/test_proxy.py",
     ("python", r"# scheduler\.py"): "does not end; run by tests/client/test_embedded_hosts.py",
+    ("python", r"from tocsin_client import watch|@app\.task"): "run by test_celery.py",
     ("", r"acl "): "run by tests/chaos/test_proxy.py",
     ("text", r" *Tocsin starts the work"): "diagram",
     ("json", r'\{\s*"type": "(urn:tocsin:problem:|incident\.)'): "output",

@@ -15,6 +15,9 @@ ROOT = Path(__file__).parents[2]
 # Only a Django application loads this middleware, and the application brings Django.
 DJANGO_MIDDLEWARE = ROOT / "src/tocsin/client/django.py"
 
+# Likewise, `watch` loads an adapter only for the library whose object it was given.
+ADAPTED = {"celery", "redbeat", "apscheduler"}
+
 
 def declared_modules(pyproject: Path) -> set[str]:
     """The modules of the dependencies and extras, by full name: `google` has several owners."""
@@ -49,7 +52,7 @@ def test_every_imported_package_is_declared(pyproject: str, source: str) -> None
         for path in (ROOT / source).rglob("*.py")
         if path != DJANGO_MIDDLEWARE
         for names in imports(path)
-        if names[0].partition(".")[0] not in {"tocsin", *sys.stdlib_module_names}
+        if names[0].partition(".")[0] not in {"tocsin", *ADAPTED, *sys.stdlib_module_names}
         and declared.isdisjoint(names)
     }
     assert undeclared == {}

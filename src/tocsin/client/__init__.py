@@ -39,6 +39,7 @@ __all__ = [
     "Unreachable",
     "monitored",
     "verify",
+    "watch",
 ]
 
 
@@ -54,7 +55,8 @@ def __getattr__(name: str) -> object:
         return import_module("importlib.metadata").version(__name__.partition(".")[0])
     if name in __all__:
         light = ("errors", "models", "receive", "period_models")
-        for submodule in (*light, "deferred", "_sync.client", "reporting", "_async.client"):
+        heavy = ("deferred", "_sync.client", "reporting", "sources", "_async.client")
+        for submodule in (*light, *heavy):
             module = import_module(f".{submodule}", __name__)
             if hasattr(module, name):
                 return getattr(module, name)

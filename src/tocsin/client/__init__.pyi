@@ -33,5 +33,6 @@ from .receive import Received as Received
 from .receive import Seen as Seen
 from .receive import verify as verify
 from .reporting import monitored as monitored
+from .sources import watch as watch
 
 __version__: str

@@ -1,1 +1,59 @@
-"""Adapters that make another scheduler a source."""
+"""``watch``, which monitors all entries of Celery beat or APScheduler."""
+
+import inspect
+import re
+from typing import Unpack
+
+from .._sync.client import Client
+from ..definitions import MonitorFields, monitor_of
+from ..log import log
+from .inventory import DEFAULT_INTERVAL
+from .source import Source
+
+
+def watch(
+    scheduler: object,
+    name: str,
+    *,
+    client: Client | None = None,
+    interval: float = DEFAULT_INTERVAL,
+    **monitor: Unpack[MonitorFields],
+) -> None:
+    """Give each entry of a Celery application or an APScheduler 3 scheduler a monitor.
+
+    ::
+
+        watch(app, "shop")
+
+    ``name`` names the source. The inventory is sent every ``interval`` seconds. Further arguments,
+    such as ``grace``, apply to all monitors. Requests are sent from threads, and their errors are
+    only logged to ``tocsin.client``. Invalid arguments raise ``TypeError`` or ``ValueError``.
+    """
+    if not re.fullmatch(r"[a-z0-9][a-z0-9_-]{0,39}", name):
+        raise ValueError(f"name: {name!r} must have up to 40 of a-z, 0-9, _ and -, such as 'shop'")
+    if not 1 <= interval <= 600:
+        raise ValueError(f"interval: {interval!r} must be from 1 to 600 seconds")
+    if client is not None and inspect.iscoroutinefunction(client.request):
+        raise TypeError("client must be a Client, also in an asyncio program: a thread reports")
+    fields = monitor_of(monitor)
+    if "schedule" in fields:
+        raise TypeError("each monitor takes its schedule from its entry: leave the schedule out")
+    bases = {f"{base.__module__}.{base.__name__}" for base in scheduler.__class__.__mro__}
+    if bases.isdisjoint({"celery.app.base.Celery", "apscheduler.schedulers.base.BaseScheduler"}):
+        raise TypeError(
+            f"scheduler: {type(scheduler).__name__} is neither a Celery application "
+            "nor a scheduler of APScheduler 3"
+        )
+    try:
+        source = Source(name=name, client=client or Client(), interval=interval, fields=fields)
+    except Exception as error:  # noqa: BLE001  # such as an invalid TOCSIN_SERVER
+        log.warning("source %s: nothing is reported: %s", name, error)
+        return
+    if "celery.app.base.Celery" in bases:
+        from .celery_hooks import CeleryHooks
+
+        CeleryHooks(scheduler, source).install()
+    else:
+        from .apscheduler_hooks import APSchedulerHooks
+
+        APSchedulerHooks(scheduler, source).install()

@@ -1,0 +1,86 @@
+"""The inventory of Celery beat, with its own scheduler, django-celery-beat or RedBeat."""
+
+from collections.abc import Iterator
+from datetime import UTC, datetime
+from functools import partial
+from typing import Any
+
+from celery.schedules import maybe_schedule
+
+from .inventory import Entry
+from .schedules import Schedule, build_entry, every, listed, oncalendar
+
+
+def list_entries(scheduler: Any) -> list[Entry]:
+    """List the store and ``beat_schedule``: an entry that the store has lost must alert."""
+    packages = {base.__module__.partition(".")[0] for base in type(scheduler).__mro__}
+    if "django_celery_beat" in packages:
+        stored = _list_django(scheduler)
+    elif "redbeat" in packages:
+        stored = _list_redbeat(scheduler)
+    else:
+        stored = (
+            build_entry(entry.name, partial(translate, entry.schedule), enabled=True)
+            for entry in scheduler.schedule.values()
+        )
+    entries = {entry["key"]: entry for entry in stored}
+    for key, fields in scheduler.app.conf.beat_schedule.items():
+        if key not in entries:
+            configured = partial(_translate_configured, fields, scheduler.app)
+            entries[key] = build_entry(key, configured, enabled=fields.get("enabled", True))
+    return list(entries.values())
+
+
+def is_one_off(entry: Any) -> bool:
+    """Whether beat's entry runs only once, and so has no monitor."""
+    return bool(getattr(getattr(entry, "model", None), "one_off", False))
+
+
+def translate(schedule: Any) -> Schedule:
+    """Translate a schedule, or raise ``ValueError``. A subclass may run at any time."""
+    match type(schedule).__module__, type(schedule).__name__:
+        case "celery.schedules", "schedule":
+            return every(schedule.run_every)
+        case ("celery.schedules", "crontab") | ("django_celery_beat.tzcrontab", _):
+            return oncalendar(
+                {(day - 1) % 7 for day in schedule.day_of_week},
+                f"*-{listed(schedule.month_of_year, 12)}-{listed(schedule.day_of_month, 31)}",
+                f"{listed(schedule.hour, 24)}:{listed(schedule.minute, 60)}:0",
+                schedule.now().tzinfo,
+            )
+    raise ValueError(f"{type(schedule).__name__} schedules cannot be translated")
+
+
+def _translate_configured(fields: Any, app: Any) -> Schedule:
+    return translate(maybe_schedule(fields["schedule"], app=app))
+
+
+def _list_django(scheduler: Any) -> Iterator[Entry]:
+    # `scheduler.schedule` omits entries that are disabled or not due within hours.
+    rows = scheduler.Model.objects.filter(one_off=False)
+    for row in rows.select_related("interval", "crontab", "solar"):
+        enabled = row.enabled and (row.expires is None or _is_future(row.expires))
+        yield build_entry(row.name, partial(_translate_row, row), enabled=enabled)
+
+
+def _translate_row(row: Any) -> Schedule | None:
+    return None if row.start_time and _is_future(row.start_time) else translate(row.schedule)
+
+
+def _is_future(moment: datetime) -> bool:
+    return moment.replace(tzinfo=moment.tzinfo or UTC) > datetime.now(UTC)
+
+
+def _list_redbeat(scheduler: Any) -> Iterator[Entry]:
+    # `scheduler.schedule` has only the entries that are about to run.
+    from redbeat.schedulers import get_redis
+
+    redis = get_redis(scheduler.app)
+    with redis.pipeline() as pipeline:
+        for key in redis.zrange(scheduler.app.redbeat_conf.schedule_key, 0, -1):
+            pipeline.hget(key, "definition")
+        definitions = pipeline.execute()
+    for definition in filter(None, definitions):
+        fields = scheduler.Entry.decode_definition(definition)
+        stored = partial(_translate_configured, fields, scheduler.app)
+        yield build_entry(fields["name"], stored, enabled=fields.get("enabled", True))

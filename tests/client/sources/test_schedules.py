@@ -1,0 +1,128 @@
+"""Translated schedules expect a run when the library starts one, over a year with clock changes."""
+
+from datetime import UTC, datetime, timedelta, timezone
+from zoneinfo import ZoneInfo
+
+import pytest
+from apscheduler.triggers.cron import CronTrigger
+from apscheduler.triggers.interval import IntervalTrigger
+from celery import Celery
+from celery.schedules import crontab, schedule
+from django_celery_beat.tzcrontab import TzAwareCrontab
+
+from tocsin.client.sources import apscheduler_entries, celery_entries
+from tocsin.domain.schedule.parsing import parse_schedule
+
+START, END = datetime(2027, 1, 1, 0, 0, 30, tzinfo=UTC), datetime(2028, 1, 1, tzinfo=UTC)
+ZONES = [
+    "Europe/Berlin",
+    *(
+        pytest.param(zone, marks=pytest.mark.exhaustive)
+        for zone in ("UTC", "America/New_York", "Australia/Lord_Howe")
+    ),
+]
+BOTH = [
+    *("0 3 * * *", "30 2 * * *", "30 1 * * *", "15 */6 * * *", "0 0 * * 0", "0 6 * * */2"),
+    *("0 9 * * 1-5", "0 9 * * mon-fri", "0 9 1-7 * mon", "0 0 13 * 5", "0 0 31 * *"),
+    *("0 0 */2 * *", "0 0 1 */3 *", pytest.param("0 * * * *", marks=pytest.mark.exhaustive)),
+]
+CELERY = [
+    *BOTH,
+    "*/60 4 * * *",
+    "0 */24 * * *",
+    "0 0 * * saturday",
+    "0 22-2 * * *",
+    "0 8 * * fri-mon",
+]
+APSCHEDULER = [
+    *BOTH,
+    "0 0 last * *",
+    {"day": "2nd fri", "hour": 9},
+    {"day": "5th mon"},
+    {"day": "last sun", "hour": 12},
+    {"year": "2027", "month": "feb-apr", "day": "3-20/4", "second": "*/20", "hour": 5, "minute": 7},
+]
+
+
+def expected_times(translated):
+    instant = int(START.timestamp() * 1_000)
+    parsed, times = parse_schedule(translated, now=instant), set()
+    while (instant := parsed.next_after(instant)) and instant < END.timestamp() * 1_000:
+        times.add(instant // 1_000)
+    return times
+
+
+def assert_agree(translated, actual, zone):
+    """No run is expected in vain, except within `clock_change_grace`; others only at a change."""
+
+    def is_at_change(second):
+        around = (datetime.fromtimestamp(second + shift, ZoneInfo(zone)) for shift in (-7200, 7200))
+        return len({moment.utcoffset() for moment in around}) == 2
+
+    expected = expected_times(translated)
+    assert actual
+    for second in expected ^ actual:
+        when = datetime.fromtimestamp(second, ZoneInfo(zone))
+        assert is_at_change(second), f"{when} differs; expected: {second in expected}"
+        if second in expected:
+            assert any(0 < run - second <= 3_600 for run in actual), f"no run near {when}"
+
+
+def beat_times(cron, clock):
+    """Ask `is_due` as beat does. It wakes at least every 5 minutes; here that is every hour."""
+    last_run, times = cron.now(), set()
+    while clock[0] < END:
+        is_due, wait = cron.is_due(last_run)
+        if is_due:
+            last_run = cron.now()
+            times.add(int(clock[0].timestamp()))
+        clock[0] += timedelta(seconds=max(1, wait - 7_200 if wait > 10_800 else min(wait, 3_600)))
+    return times
+
+
+@pytest.mark.parametrize("zone", ZONES)
+@pytest.mark.parametrize("text", CELERY)
+@pytest.mark.parametrize("kind", ["beat", pytest.param("django", marks=pytest.mark.exhaustive)])
+def test_a_year_of_celery(kind, text, zone):
+    app, clock = Celery(set_as_current=False), [START]
+    minute, hour, day, month, weekday = text.split()
+    if kind == "django":
+        cron = TzAwareCrontab(minute, hour, weekday, day, month, tz=ZoneInfo(zone), app=app)
+    else:
+        app.conf.timezone = zone
+        cron = crontab(minute, hour, weekday, day, month, app=app)
+    translated = celery_entries.translate(cron)
+    cron.nowfun = lambda: clock[0].astimezone(ZoneInfo(zone))
+    assert_agree(translated, beat_times(cron, clock), zone)
+
+
+@pytest.mark.parametrize("zone", ZONES)
+@pytest.mark.parametrize("fields", APSCHEDULER, ids=str)
+def test_a_year_of_apscheduler(fields, zone):
+    if isinstance(fields, str):
+        trigger = CronTrigger.from_crontab(fields, timezone=zone)
+    else:
+        trigger = CronTrigger(**fields, timezone=zone)
+    times, moment = set(), trigger.get_next_fire_time(None, START)
+    while moment and moment < END:
+        times.add(int(moment.timestamp()))
+        moment = trigger.get_next_fire_time(moment, moment)
+    assert_agree(apscheduler_entries.translate(trigger), times, zone)
+
+
+def test_intervals_have_no_anchor_and_allow_for_jitter():
+    assert celery_entries.translate(schedule(timedelta(hours=1))) == {"every": "3600s"}
+    assert celery_entries.translate(schedule(0.2)) == {"every": "1s"}
+    assert apscheduler_entries.translate(IntervalTrigger(minutes=1, jitter=5)) == {"every": "65s"}
+    assert apscheduler_entries.translate(CronTrigger(hour=1, jitter=5))["jitter"] == "5s"
+
+
+def test_a_fixed_offset_gets_the_name_of_a_zone():
+    trigger = CronTrigger(hour=1, timezone=timezone(timedelta(hours=2)))
+    assert apscheduler_entries.translate(trigger)["timezone"] == "Etc/GMT-2"
+
+
+@pytest.mark.parametrize("fields", [{"week": 3}, {"day": "1,last"}])
+def test_what_no_calendar_expression_says_is_refused(fields):
+    with pytest.raises(ValueError, match="cannot be translated"):
+        apscheduler_entries.translate(CronTrigger(**fields))
