@@ -11,6 +11,7 @@ from tests.support.manual_clock import manual_clock, until
 from tests.support.process import resident_bytes
 from tocsin.api.jobs import interpreter_tuning
 from tocsin.api.jobs.interpreter_tuning import SWITCH_INTERVAL, tune_for_batch
+from tocsin.services.common import heap
 
 
 async def test_garbage_collection_pauses_during_a_batch() -> None:
@@ -75,5 +76,5 @@ def test_fragmented_free_memory_is_released() -> None:
     before = resident_bytes(os.getpid())
     interpreter_tuning.release_memory()
     # Where the C library has no such function nothing happens.
-    assert interpreter_tuning._trim is None or resident_bytes(os.getpid()) < before - 50_000_000
+    assert heap._trim is None or resident_bytes(os.getpid()) < before - 50_000_000
     assert len(kept) == 100

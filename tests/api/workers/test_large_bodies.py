@@ -54,6 +54,13 @@ async def test_a_large_job_is_not_cached(api):
     assert not api.store._cache.peek(large["id"])
 
 
+async def test_the_timeline_keeps_no_expired_list_of_jobs(api):
+    for text in "abc":
+        await api.get(f"{API}/timeline/lanes", text=text)
+        api.clock.now += 2_000
+    assert len(api.context.services.timeline._cached_jobs) == 1
+
+
 @pytest.mark.parametrize(("method", "path"), [("POST", ""), ("POST", ":batch"), ("PUT", ":batch")])
 async def test_a_refused_body_is_freed_without_a_garbage_collection(api, method, path):
     await api.create(name="a")

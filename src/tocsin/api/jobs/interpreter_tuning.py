@@ -1,12 +1,13 @@
 """Process-wide interpreter tuning during batch job creation."""
 
 import asyncio
-import ctypes
 import gc
 import sys
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
+
+from tocsin.services.common.heap import release_memory
 
 SWITCH_INTERVAL = 0.000_5
 """The thread switch interval during a batch, in seconds."""
@@ -64,20 +65,3 @@ def tune_for_batch() -> Iterator[None]:
 def _trim_in_background() -> None:
     # Trimming takes milliseconds and blocks only threads that call malloc.
     threading.Thread(target=release_memory, name="give-memory-back", daemon=True).start()
-
-
-def _load_malloc_trim() -> Callable[[int], int] | None:
-    """Return glibc's ``malloc_trim``, if available."""
-    try:
-        return ctypes.CDLL(None).malloc_trim
-    except (AttributeError, OSError, TypeError):
-        return None
-
-
-_trim = _load_malloc_trim()
-
-
-def release_memory() -> None:
-    """Return free heap memory to the operating system."""
-    if _trim is not None:
-        _trim(0)

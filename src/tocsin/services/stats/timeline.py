@@ -97,10 +97,13 @@ class TimelineService(ScopedService):
         scope = self._scope
         cache_key = (scope.namespace, scope.any_tags, text)
         async with self._reading:
-            made, found = self._cached_jobs.get(cache_key, (None, None))
             now = self._now()
-            if made is not None and found is not None and 0 <= now - made < _CACHE_TTL:
-                return found
+            # Each list can have 64 MB.
+            for key, (made, _) in list(self._cached_jobs.items()):
+                if not 0 <= now - made < _CACHE_TTL:
+                    del self._cached_jobs[key]
+            if cache_key in self._cached_jobs:
+                return self._cached_jobs[cache_key][1]
             found = await self._store.list_scheduled_jobs(
                 JobQuery(
                     namespace=scope.namespace,

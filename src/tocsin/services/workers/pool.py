@@ -14,6 +14,7 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.errors import CapacityExceeded, TocsinError, WorkerFailed
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.zones import active_rules
+from tocsin.services.common.heap import release_memory
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.workers.messages import Call, Message, Result, is_own_error
 from tocsin.services.workers.process import WorkerProcess, used_memory
@@ -31,8 +32,11 @@ MEMORY_SHARE = 0.8
 """The part of the memory limit at which work is stopped. The rest is for growth between two
 checks, for the code, and for etcd."""
 
-MEMORY_SHARE_WHILE_SAVING = 0.9
+MEMORY_SHARE_WHILE_SAVING = 0.87
 """Higher, so that a file whose plan has fitted is not applied by half."""
+
+TRIM_SHARE = 0.2
+"""A larger node first gives back what earlier requests have freed, so that it does not count."""
 
 CHECK_INTERVAL = 0.01
 
@@ -159,6 +163,8 @@ class WorkerPool:
         of_caller = self._queues.setdefault((scope.namespace, scope.actor.name), asyncio.Lock())
         of_namespace = self._queues.setdefault(scope.namespace, asyncio.Lock())
         async with of_caller, of_namespace, self._slots:
+            if used_memory(os.getpid()) > self._limits.memory * TRIM_SHARE:
+                await asyncio.to_thread(release_memory)
             turn = Turn(self._take_process(), self._limits)
             self._turns.append(turn)
             watching = asyncio.create_task(self._watch_memory(turn))
