@@ -14,7 +14,7 @@ from tocsin.domain.duration import parse_duration
 from tocsin.services.jobs.parameters import read_parameters
 
 OFFICE = f"{API}/calendars/office"
-DEEP = '{"a":' * 900 + "1" + "}" * 900
+DEEP = '{"a":' * 1_000 + "1" + "}" * 1_000
 
 
 def cost(read, make):
@@ -115,7 +115,7 @@ GROWING = {
     "events with RDATE": (
         "icalendar",
         Stretch("BEGIN:VCALENDAR\n", OLD_EVENT, "END:VCALENDAR\n"),
-        15_000,
+        30_000,
     ),
     "a long name of many days": (
         "icalendar",
