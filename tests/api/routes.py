@@ -1,5 +1,6 @@
 """Every route of the API, with the permission that it requires."""
 
+import re
 from collections.abc import Iterator
 
 from fastapi import FastAPI
@@ -27,3 +28,8 @@ def routes() -> Iterator[tuple[str, str, RoutePermission]]:
 
 ROUTES = sorted(routes(), key=lambda one: one[:2])
 GUARDED = [one for one in ROUTES if not one[2].public]
+
+
+def fill_path(path: str, value: str) -> str:
+    """Give every parameter of a route's path a value."""
+    return re.sub(r"\{\w+(:path)?\}", value, path.replace("{version:healthchecks_only}", "3"))

@@ -1,6 +1,5 @@
 """Every route times every role: the matrix is made from the application, so none is forgotten."""
 
-import re
 from collections.abc import AsyncIterator
 from itertools import pairwise
 from typing import Any
@@ -11,7 +10,7 @@ from fastapi import FastAPI, Response
 
 from tests.api.access.callers import Guarded, guarded
 from tests.api.harness import JOB, JOBS
-from tests.api.routes import GUARDED, ROUTES
+from tests.api.routes import GUARDED, ROUTES, fill_path
 from tests.support.scale import sampled
 from tests.support.stores import InMemory
 from tocsin.api.auth.route_requirements import public_route
@@ -190,7 +189,7 @@ async def api() -> AsyncIterator[Guarded]:
 
 
 async def call(client: httpx.AsyncClient, method: str, path: str, ref: str) -> httpx.Response:
-    where = re.sub(r"\{\w+(:path)?\}", ref, path)
+    where = fill_path(path, ref)
     if path == "/api/v1/events":
         # It does not end; whether it may begin is known from its response to a bad parameter.
         where += "?types=nonsense"

@@ -1,13 +1,12 @@
 """Who may define a command job, and what a runner's key can reach."""
 
 import json
-import re
 
 import pytest
 
 from tests.api.access.callers import ADMIN, guarded
 from tests.api.harness import JOB, JOBS, KEYS
-from tests.api.routes import GUARDED
+from tests.api.routes import GUARDED, fill_path
 from tests.support.stores import InMemory
 
 COMMAND = {**JOB, "target": {"command": "backup", "runner": ["db"]}}
@@ -94,7 +93,7 @@ async def test_runner_keys_and_api_keys_are_not_interchangeable(site):
     runner = site.client(made.json()["key"])
     for method, path, _ in GUARDED:
         site.watch.now += 60
-        response = await runner.request(method, re.sub(r"\{\w+(:path)?\}", "1", path))
+        response = await runner.request(method, fill_path(path, "1"))
         assert response.status_code == 401, path
     for path in ("poll", *(f"runs/x/{one}" for one in ("take", "heartbeat", "output", "result"))):
         for client in (site.anonymous, site.client(ADMIN)):

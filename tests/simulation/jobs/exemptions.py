@@ -21,6 +21,7 @@ EXEMPTIONS = {
     "It concerns monitors or the delivery of messages: see the alert simulation.": [
         "* /monitors*",
         "* /schedulers/*",
+        "* /sources/*",
         "* /channels*",
     ],
     "It only presents or labels what other resources hold.": [

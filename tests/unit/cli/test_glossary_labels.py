@@ -21,9 +21,14 @@ def with_retired_words(texts):
 def headings_and_labels():
     """Yield the texts of up to three words in the source that begin with a capital letter."""
     for path in Path(tocsin.cli.__file__).parent.rglob("*.py"):
-        for node in ast.walk(ast.parse(path.read_text())):
-            if isinstance(node, ast.Constant) and re.fullmatch(
-                r"[A-Z]\w*( \w+){0,2}", str(node.value)
+        nodes = list(ast.walk(ast.parse(path.read_text())))
+        # A value of another program, which the source only compares with, is no label.
+        compared = {value for node in nodes for value in getattr(node, "comparators", ())}
+        for node in nodes:
+            if (
+                node not in compared
+                and isinstance(node, ast.Constant)
+                and re.fullmatch(r"[A-Z]\w*( \w+){0,2}", str(node.value))
             ):
                 yield str(node.value)
 

@@ -29,6 +29,7 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   ignored_fields: true,
   source: true,
   entry: true,
+  warning: true,
 };
 
 /** The monitor editor's state. Values stay raw text, so that incomplete input is not lost. */
