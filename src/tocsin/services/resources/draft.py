@@ -10,7 +10,6 @@ from typing import NoReturn, Protocol
 
 from typing_extensions import override
 
-from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
 from tocsin.domain.executions.model import Execution
@@ -116,12 +115,14 @@ class DraftStore:
         self.find_finished_jobs = store.find_finished_jobs
         self.find_request = store.find_request
         self.find_runners = store.find_runners
+        self.get_backfills = store.get_backfills
         self.get_jobs = store.get_jobs
         self.get_metadata = store.get_metadata
         self.last_deliveries = store.last_deliveries
         self.last_planned_fire = store.last_planned_fire
         self.list_actions = store.list_actions
         self.list_audit = store.list_audit
+        self.list_backfills = store.list_backfills
         self.list_deliveries = store.list_deliveries
         self.list_ended_pauses = store.list_ended_pauses
         self.list_jobs = store.list_jobs
@@ -243,14 +244,6 @@ class DraftStore:
             if job.status is not JobStatus.DELETED and link in job.spec.after:
                 followers.append(Follower(job, parent_id, job.spec.after.index(link)))
         return followers
-
-    async def get_backfills(self, ids: Sequence[str]) -> Sequence[Backfill]:
-        """Return stored backfills, which a draft never changes."""
-        return await self._store.get_backfills(ids)
-
-    async def list_backfills(self, job_id: str, limit: int) -> Sequence[Backfill]:
-        """List a job's stored backfills."""
-        return await self._store.list_backfills(job_id, limit)
 
     def _write_job(self, job: Job) -> None:
         self._written_jobs[job.name] = job
