@@ -5,6 +5,7 @@ from typing import Any, Final
 from tocsin.domain.errors import InvalidInput
 
 MAX_DEPTH: Final = 64
+"""How deep the JSON of a body may be nested."""
 
 
 def require_depth(value: object, limit: int, field: str) -> None:

@@ -13,8 +13,6 @@ MAX_BODY: Final = 262_144
 
 MAX_SQS_BODY: Final = 1_048_576
 
-"""How deep the JSON of a body may be nested."""
-
 MAX_URL: Final = 8_192
 SECRET_PATTERN: Final = "^[A-Za-z][A-Za-z0-9_-]{0,99}$"  # noqa: S105  # of a name
 METHOD_PATTERN: Final = "^[A-Za-z][A-Za-z-]{0,19}$"
