@@ -137,22 +137,24 @@ class ScheduleService:
 
     async def require_reach(self, runner: Runner, scope: CallerScope) -> None:
         """Raise ``Forbidden`` unless a caller could edit each of a runner's jobs."""
-        for view in await _list_jobs(
-            self._jobs.with_scope(replace(scope, grant=UNLIMITED)), runner
-        ):
+        for view in await _list_jobs(self._unlimited_jobs(scope), runner):
             require_reach(scope, view.job, edit=True)
 
     async def release_jobs(self, runner: Runner, scope: CallerScope) -> None:
         """Make ordinary jobs of those of a runner that may no longer maintain them."""
-        jobs = self._jobs.with_scope(replace(scope, grant=UNLIMITED))
+        jobs = self._unlimited_jobs(scope)
         for view in await _list_jobs(jobs, runner):
             with suppress(NotFound, InvalidInput):  # It is released by its next edit.
                 await jobs.patch(view.job.id, {})
 
     async def delete_runner(self, runner: Runner, scope: CallerScope, entry: AuditEntry) -> None:
         """Delete a runner and its jobs; if that raises ``Conflict``, nothing has changed."""
-        views = await _list_jobs(self._jobs.with_scope(replace(scope, grant=UNLIMITED)), runner)
+        views = await _list_jobs(self._unlimited_jobs(scope), runner)
         await self._jobs.with_scope(scope).delete_with_runner(runner.name, views, entry)
+
+    def _unlimited_jobs(self, scope: CallerScope) -> JobService:
+        """Return the jobs of a caller's namespace, whatever the caller's key may see."""
+        return self._jobs.with_scope(replace(scope, grant=UNLIMITED))
 
     async def _compare(
         self, runner: Runner, schedules: Schedules
