@@ -28,12 +28,10 @@ def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Exec
         keys = set(map(PeriodKey, list_newest_times(job.spec.schedule, first, last, MAX_COVERED)))
         if first <= last:
             keys |= reader.find_keys(job, first, last, limit=MAX_COVERED, unsettled=True).keys
-        for key, period in reader.load_periods(
-            job, [key for key in keys if not key.variant]
-        ).items():
-            if any(
-                check.standing is not Standing.MET for check in check_period(reader, job, period)
-            ):
+        periods = reader.load_periods(job, [key for key in keys if not key.variant])
+        for key, period in periods.items():
+            checked = check_period(reader, job, period)
+            if any(check.standing is not Standing.MET for check in checked):
                 blocked.add(key.time)
             times.add(key.time)
     return replace(run, context=update_context(context, covers=pack_times(sorted(times - blocked))))
