@@ -29,7 +29,7 @@ export function ChannelFields({
       ))}
       <Switch
         label="Default channel"
-        description="Receives alerts unless a rule or monitor specifies other channels."
+        description="Receives every alert that no rule or monitor sends elsewhere. Turn it off to receive only the alerts that name this channel."
         {...editor.toggle("default")}
       />
       <Switch label="Enabled" {...editor.toggle("enabled")} />

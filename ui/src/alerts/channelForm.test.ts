@@ -3,6 +3,7 @@ import type { SettingOut } from "../api/schema";
 import {
   headerLine,
   MASKED_SECRET,
+  newChannel,
   settingLabel,
   settingsFromForm,
   settingsToForm,
@@ -82,4 +83,9 @@ it("derives a label from a setting's name", () => {
 it("suggests an unused name", () => {
   expect(unusedChannelName("slack_webhook", [])).toBe("slack-webhook");
   expect(unusedChannelName("email", ["email", "email-2"])).toBe("email-3");
+});
+
+it("makes a new channel receive alerts, also beside other channels", () => {
+  const kind = { kind: "email", title: "Email", settings: [], unavailable: null };
+  expect(newChannel(kind, ["demo"]).default).toBe(true);
 });

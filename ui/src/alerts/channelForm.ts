@@ -136,7 +136,7 @@ export function newChannel(kind: ChannelKindOut, taken: readonly string[]): Chan
     name: unusedChannelName(kind.kind, taken),
     settings,
     enabled: true,
-    default: !taken.length,
+    default: true,
   };
 }
 
