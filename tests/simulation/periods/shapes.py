@@ -91,7 +91,7 @@ class Chain(Shape):
     others = _split(
         "period heal outage abort:dump pause:dump pause:load resume skip:dump skip:load cancel:dump"
         " cancel:load trigger:dump trigger:load retry:dump backfill:dump all:dump"
-        " all-downstream:dump repair:dump edit:time"
+        " all-downstream:dump repair:dump edit:time retry-oldest:dump"
     )
 
 
@@ -115,7 +115,7 @@ class TwoSchedules(Shape):
     others = _split(
         "heal fail:payroll kill:sync pause:payroll resume skip:payroll cancel:payroll"
         " for:sync retry:sync retry:report backfill:sync backfill:payroll all-downstream:sync"
-        " repair:payroll"
+        " repair:payroll retry-oldest:sync"
     )
 
     @classmethod

@@ -45,7 +45,11 @@ def test_the_promises_hold_on(store, shape):
 
 @pytest.mark.parametrize(
     ("shape", "steps"),
-    [("chain", "skip:load,pause:dump,period"), ("standby", "fail:ship,kill:backup,period")],
+    [
+        ("chain", "skip:load,pause:dump,period"),
+        ("standby", "fail:ship,kill:backup,period"),
+        ("standby", "pause:backup,break:backup,all-downstream:backup,resume,pause:backup"),
+    ],
 )
 def test_the_promises_hold_after(shape, steps):
     check(shape, [tuple(steps.split(","))])

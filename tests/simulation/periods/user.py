@@ -157,13 +157,13 @@ class User(Namespace):
             self.history.due.append(Due(work, now))
             self.history.named.append(NamedRun(work, now, run["id"]))
 
-    async def do_retry(self, job):
+    async def do_retry(self, job, index=-1):
         """Retry the latest run that did not succeed, or else the latest one."""
         before = await self.executions(job)
         ended = [run for run in before if run["finished_at"]]
         if not (runs := [run for run in ended if run["state"] != "succeeded"] or ended):
             return
-        now, original = self.world.now, runs[-1]
+        now, original = self.world.now, runs[index]
         if not (first := await self._request("POST", f"/executions/{original['id']}/retry")):
             return
         retries = [first]
@@ -177,6 +177,9 @@ class User(Namespace):
         for run in retries:
             work = self._work(job, await self._fire_time(run))
             self.history.named.append(NamedRun(work, now, run["id"]))
+
+    async def do_retry_oldest(self, job):
+        await self.do_retry(job, 0)
 
     async def do_bulk(self):
         everything = {"since": rfc3339(-10 * DAY), "until": rfc3339(self.world.now + 1)}

@@ -201,7 +201,7 @@ class Namespace:
     async def executions(self, job=None):
         """Return the history, oldest first."""
         path = f"/jobs/{job}/executions" if job else "/executions"
-        return (await self.items(f"{path}?sort=fire_time&limit=1000"))[::-1]
+        return await self.items(f"{path}?sort=fire_time&limit=1000")
 
     async def incidents(self):
         return await self.items("/incidents?limit=200")

@@ -22,8 +22,6 @@ START_WITHIN: Millis = 5 * MINUTE
 
 CRASH_LOOP_CATCH_UP: Millis = 30 * SECOND
 
-OVERLAP_SKIPS = frozenset({Reason.OVERLAP, Reason.QUEUE_FULL})
-
 _CHOSEN_SKIPS = frozenset({Reason.REQUESTED, Reason.NOT_NEEDED})
 
 _EXEMPT = frozenset(
@@ -129,16 +127,6 @@ def list_losses(executions: Iterable[Execution], lost: LostPeriods) -> list[Exec
         and (one.finished_at or 0) >= lost.ended_at
         and (needs_deadline(one) or is_miss(one))
     ]
-
-
-def stands_for(result: Execution, loss: Execution) -> bool:
-    """Whether a run's result also decides a lost period.
-
-    It does if it is for that period or a later one, or if the period was skipped in its favour.
-    """
-    if loss.reason in OVERLAP_SKIPS and result.fire_time <= (loss.finished_at or 0):
-        return True
-    return result.logical_time >= (loss.skipped_until or loss.fire_time)
 
 
 def grace_after_outage(outage: Outage, previous: Outage | None = None) -> Millis:

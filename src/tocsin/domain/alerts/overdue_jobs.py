@@ -6,13 +6,11 @@ from dataclasses import dataclass, field, replace
 from tocsin.domain.alerts.blocked_runs import blocked_signal, given_up_signal
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.job_deadlines import (
-    OVERLAP_SKIPS,
     START_WITHIN,
     Allowance,
     LostPeriods,
     list_losses,
     next_fire_time,
-    stands_for,
 )
 from tocsin.domain.alerts.job_signals import (
     EXPLANATIONS,
@@ -32,6 +30,7 @@ from tocsin.domain.executions.after_attempt import was_rescheduled
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.recovery import OVERLAP_SKIPS, stands_for
 from tocsin.domain.stats.counters import lateness
 
 SKIP_WINDOW = 20

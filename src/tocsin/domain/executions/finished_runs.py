@@ -17,19 +17,21 @@ from tocsin.domain.stats.counters import ExecutionCounters, floor_to_minute
 # Enum members bound to module names for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
 _FAILED = State.FAILED
-
-LastPlanned = Callable[[str, Millis], Millis | None]
-"""Returns a job's latest planned fire time up to an instant."""
+_BACKFILL = TriggerKind.BACKFILL
 
 
 class Outcomes:
     """Finished runs, sorted by what follows from them.
 
-    Skipped runs of the jobs in ``running`` are not missed.
+    Skipped runs of the jobs in ``running`` are not missed. Of a backfill's runs, only the successes
+    that ``counts_for_job`` accepts concern their job.
     """
 
     def __init__(
-        self, runs: Sequence[Execution], running: AbstractSet[str], last_planned: LastPlanned
+        self,
+        runs: Sequence[Execution],
+        running: AbstractSet[str],
+        counts_for_job: Callable[[Execution], bool],
     ) -> None:
         self.counts: dict[tuple[Millis, str, bool], ExecutionCounters] = {}
         """By minute, namespace, and whether the runs are excused."""
@@ -58,7 +60,7 @@ class Outcomes:
             counts.add(run)
             if run.original_fire_time is not None:
                 self.reruns.append(run)
-                if not _concerns_job(run, last_planned):
+                if run.trigger is _BACKFILL and not (state is _SUCCEEDED and counts_for_job(run)):
                     continue
             elif run.context is not None and run.context.since is not None:
                 self.reruns.append(run)
@@ -79,22 +81,6 @@ class Outcomes:
             self.lost.append(run)
         elif run.parent_wait is not None:
             self.waited.append(run)
-
-
-def _concerns_job(run: Execution, last_planned: LastPlanned) -> bool:
-    """Whether a result counts for its job's health and incident.
-
-    Of a backfill's results, only a success does, like a retry: a repair's, or one for the latest
-    scheduled period.
-    """
-    if run.trigger is not TriggerKind.BACKFILL:
-        return True
-    if run.state is not State.SUCCEEDED:
-        return False
-    if run.retry_of is not None:
-        return True
-    latest = last_planned(run.job_id, run.finished_at or run.due)
-    return latest is not None and run.logical_time >= latest
 
 
 class Streaks:

@@ -5,15 +5,16 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from sqlalchemy import Connection, Row, bindparam, func, or_, select, text, union
+from sqlalchemy import Connection, bindparam, func, or_, select, text, union
 
 from tocsin.domain.alerts.incident import Trouble
-from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses, stands_for
+from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses
 from tocsin.domain.alerts.job_signals import recovery_signal
 from tocsin.domain.alerts.overdue_jobs import prevents_recovery
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, fire_time_from_id
 from tocsin.domain.instant import Millis
+from tocsin.domain.periods.recovery import backfill_counts, list_undone, stands_for
 from tocsin.store.sql.alerts.job_activity import RECENT, load_activities
 from tocsin.store.sql.alerts.job_deadlines import (
     add_lost_periods,
@@ -27,14 +28,16 @@ from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
+from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.monitors.rows import SUBJECT
+from tocsin.store.sql.periods.reader import read_periods_in
 
 _row = executions.c
 _IDS: Any = bindparam("ids", expanding=True)
@@ -48,20 +51,16 @@ _FAILING = select(health.c.job_id, health.c.since).where(in_ids(health.c.job_id)
 _DOWN = select(incident_subjects.c.data).where(
     incident_subjects.c.subject_id.in_(_IDS), text(STILL_DOWN)
 )
-_LAST_FAILED_PERIOD = select(
-    func.max(func.coalesce(_row.original_fire_time, _row.fire_time))
-).where(
-    *_IN_RANGE,
-    text(NO_BACKFILL),
-    _row.state == State.FAILED.value,
-    _row.id < bindparam("before"),  # Later ones are from a clock that has been set back.
-    _row.id.not_in(_IDS),
-)
-_BY_ID = select(executions).where(_row.id == bindparam("key"))
-_NEWEST_FAILURES = (
+_LATEST_FAILURES = (
     select(executions)
-    .where(*_IN_RANGE, text(NO_BACKFILL), _row.state == State.FAILED.value)
-    .order_by(_row.id.desc())
+    .where(
+        *_IN_RANGE,
+        text(NO_BACKFILL),
+        _row.state == State.FAILED.value,
+        _row.id < bindparam("before"),  # Later ones are from a clock that has been set back.
+        _row.id.not_in(_IDS),
+    )
+    .order_by(func.coalesce(_row.original_fire_time, _row.fire_time).desc())
     .limit(RECENT)
 )
 _LOSSES = (
@@ -79,6 +78,14 @@ _WITH_OTHER_WORK = union(
 )
 
 
+def counts_for_job(tx: Transaction, success: Execution) -> bool:
+    """Whether a backfill's success counts for the health of its job."""
+    now = success.finished_at or success.due
+    job = load_jobs_by_id(tx.conn, tx.statements, tx.cache, [success.job_id]).get(success.job_id)
+    latest = last_planned_fire(tx.conn, success.job_id, until=now)
+    return job is not None and backfill_counts(read_periods_in(tx, now), job, success, latest)
+
+
 def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequence[Execution]:
     """Leave out the custom successes of scheduled jobs whose usual work has gone wrong."""
     custom = {run.job_id for run in results if run.is_custom and run.state is State.SUCCEEDED}
@@ -87,16 +94,16 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     conn, jobs = tx.conn, load_jobs_by_id(tx.conn, tx.statements, tx.cache, custom)
     scheduled = {job.id for job in jobs.values() if not job.spec.schedule.is_on_demand}
     troubled = {run.job_id for run in results if run.state is State.FAILED and not run.is_custom}
+    now = max(run.finished_at or 0 for run in results)
+    reader = read_periods_in(tx, now)
     for part in sorted_chunks(scheduled):
         for subject in SUBJECT.load_readable(conn.scalars(_DOWN, {"ids": part})):
-            row = (
-                subject.execution_id and conn.execute(_BY_ID, {"key": subject.execution_id}).first()
-            )
-            if not row or _is_usual(row):
+            run = reader.load_execution(subject.execution_id) if subject.execution_id else None
+            if run is None or not run.is_custom:
                 troubled.add(subject.id)
         for job_id, since in conn.execute(_FAILING, {"ids": part}).all():
-            parameters = {"of": job_id, "first": FIRST_ID, "since": since}
-            if any(map(_is_usual, conn.execute(_NEWEST_FAILURES, parameters).all())):
+            failures = _load_failures(conn, job_id, since, first=0, last=now)
+            if not all(run.is_custom for run in failures):
                 troubled.add(job_id)
     troubled &= scheduled
     return [
@@ -106,36 +113,55 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     ]
 
 
-def _is_usual(row: Row[Any]) -> bool:
-    return (run := try_decode_execution(row)) is None or not run.is_custom
-
-
-def load_failed_periods(conn: Connection, results: Sequence[Execution]) -> dict[str, Millis]:
-    """For failing jobs with a success in ``results``, return their latest failed period.
+def load_failed_periods(tx: Transaction, results: Sequence[Execution]) -> dict[str, Millis]:
+    """For failing jobs with a success in ``results``, return their latest failed, undone period.
 
     It is 0 if no success is for an earlier one. Failures in ``results`` are not considered.
     """
-    succeeded = (one.job_id for one in results if one.state is State.SUCCEEDED)
+    succeeded = (run.job_id for run in results if run.state is State.SUCCEEDED)
     failing = {
         row.job_id: row.since
         for part in sorted_chunks(succeeded)
-        for row in conn.execute(_FAILING, {"ids": part})
+        for row in tx.conn.execute(_FAILING, {"ids": part})
     }
     by_job = defaultdict(list)
-    for one in results if failing else ():
-        if one.job_id in failing:
-            by_job[one.job_id].append(one)
-    found = {}
+    for run in results if failing else ():
+        if run.job_id in failing:
+            by_job[run.job_id].append(run)
+    found = dict.fromkeys(by_job, 0)
     for job_id, own in by_job.items():
-        parameters = {
-            "of": job_id,
-            "first": min_id_at_time(min(one.logical_time for one in own) + 1),
-            "before": min_id_at_time(max(one.finished_at or 0 for one in own) + 1),
-            "since": failing[job_id],
-            "ids": [one.id for one in own],
-        }
-        found[job_id] = conn.scalar(_LAST_FAILED_PERIOD, parameters) or 0
+        first = min(run.logical_time for run in own) + 1
+        now = max(run.finished_at or 0 for run in own)
+        failures = _load_failures(
+            tx.conn, job_id, failing[job_id], first=first, last=now, besides=own
+        )
+        if failures and (
+            job := load_jobs_by_id(tx.conn, tx.statements, tx.cache, [job_id]).get(job_id)
+        ):
+            undone = list_undone(read_periods_in(tx, now), job, failures)
+            found[job_id] = max((key.time for key in undone), default=0)
     return found
+
+
+def _load_failures(
+    conn: Connection,
+    job_id: str,
+    since: Millis,
+    *,
+    first: Millis,
+    last: Millis,
+    besides: Sequence[Execution] = (),
+) -> list[Execution]:
+    """Load the runs created in ``[first, last]`` that failed since a time, by latest period."""
+    parameters = {
+        "of": job_id,
+        "since": since,
+        "first": min_id_at_time(first),
+        "before": min_id_at_time(last + 1),
+        "ids": [run.id for run in besides],
+    }
+    rows = conn.execute(_LATEST_FAILURES, parameters)
+    return list(filter(None, map(try_decode_execution, rows)))
 
 
 def settle_lost_periods(

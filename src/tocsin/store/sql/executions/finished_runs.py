@@ -6,6 +6,7 @@ because its locks are the last in ``LOCK_ORDER``. A step that has nothing to do 
 
 from collections.abc import Callable, Sequence
 from collections.abc import Set as AbstractSet
+from functools import partial
 
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
 from tocsin.domain.executions.finished_runs import Outcomes
@@ -14,6 +15,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.counts import JobLookup
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.alerts.output_messages import queue_output_messages
+from tocsin.store.sql.alerts.recoveries import counts_for_job
 from tocsin.store.sql.alerts.signals import (
     AnyTrouble,
     find_any_trouble,
@@ -25,7 +27,6 @@ from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.since_windows import advance_windows
 from tocsin.store.sql.executions.success_gaps import shorten_gaps
-from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.health import update_job_health
 from tocsin.store.sql.reliability.journal import append_results
 from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
@@ -51,7 +52,7 @@ def record_outcomes(
     ``cached`` looks up jobs in memory, which avoids a database query for them.
     """
     conn = tx.conn
-    ended = Outcomes(runs, running, lambda job_id, at: last_planned_fire(conn, job_id, until=at))
+    ended = Outcomes(runs, running, partial(counts_for_job, tx))
     if ended.reruns:
         record_backfill_results(tx, ended.reruns)
     _add_minute_counts(tx, ended, node)

@@ -64,7 +64,7 @@ def _record_results(
 ) -> list[Signal]:
     """Update job health, and return alert events for failures, delays and recoveries."""
     conn = tx.conn
-    failed_periods = load_failed_periods(conn, results) if trouble.failing else {}
+    failed_periods = load_failed_periods(tx, results) if trouble.failing else {}
     streaks = Streaks(results, dict(failed_periods))
     last, failures = streaks.last, streaks.failures
     for ended, counts in ((streaks.reset_by, {}), (last, failures)):

@@ -1,0 +1,49 @@
+"""What a success makes up for in its job's health: its own period, and the earlier ones.
+
+A job therefore recovers unless a later period has gone wrong and is not done. Earlier periods stay
+open until they are repaired.
+"""
+
+from collections.abc import Sequence
+
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import PeriodState
+
+OVERLAP_SKIPS = frozenset({Reason.OVERLAP, Reason.QUEUE_FULL})
+
+
+def list_undone(reader: PeriodReader, job: Job, failures: Sequence[Execution]) -> list[PeriodKey]:
+    """Return the periods of a job's failed runs that no other run has done."""
+    keys = reader.find_periods_of(job, failures)
+    periods = reader.load_periods(job, {keys[run.id] for run in failures})
+    return [key for key, period in periods.items() if period.state is not PeriodState.DONE]
+
+
+def backfill_counts(
+    reader: PeriodReader, job: Job, success: Execution, latest: Millis | None
+) -> bool:
+    """Whether a backfill's success counts for its job's health, as a retry's does.
+
+    It does if the job's own run of that period did not succeed, or if the period is the ``latest``
+    that was scheduled.
+    """
+    if latest is not None and success.logical_time >= latest:
+        return True
+    key = reader.find_periods_of(job, [success])[success.id]
+    runs = reader.load_periods(job, [key])[key].runs
+    own = [run for run in runs if run.trigger is not TriggerKind.BACKFILL]
+    return bool(own) and own[0].state is not State.SUCCEEDED
+
+
+def stands_for(result: Execution, loss: Execution) -> bool:
+    """Whether a run's result also decides a skipped or cancelled period.
+
+    It does if it is for that period or a later one, or if the period was skipped in its favour.
+    """
+    if loss.reason in OVERLAP_SKIPS and result.fire_time <= (loss.finished_at or 0):
+        return True
+    return result.logical_time >= (loss.skipped_until or loss.fire_time)
