@@ -18,7 +18,7 @@ def main() -> None:
 
         if wanted := parse_args(sys.argv[2:]):
             os._exit(run_command(wanted))
-    wants_help = {"-h", "--help"}.intersection(sys.argv) and sys.argv[2:3] not in (
+    wants_help = {"-h", "--help", "--help-all"}.intersection(sys.argv) and sys.argv[2:3] not in (
         ["setup"],
         ["adopt"],
     )

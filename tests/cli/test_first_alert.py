@@ -121,8 +121,8 @@ def test_file_help(shell, monkeypatch, group):
         shell.write("made-up")
         shell.run("secrets", "set", "CLIENT_SECRET", "--file", str(shell.path))
     monkeypatch.setenv("COLUMNS", "80")
-    shown = shell.run("help", group, "set")
-    assert shown == shell.run(group, "set", "--help")
+    assert shell.run("help", group, "set") == shell.run(group, "set", "--help")
+    shown = shell.run(group, "set", "--help-all")
     assert max(map(len, shown.splitlines())) <= 80
     for field in get_type_hints(FILES[group]).keys() - {"name"}:
         assert re.search(rf"^  {field}\*? +\S", shown, re.MULTILINE), field
@@ -131,10 +131,10 @@ def test_file_help(shell, monkeypatch, group):
 
 
 def test_channel_help(shell):
-    shown = shell.run("channels", "create", "--help")
+    shown = shell.run("channels", "create", "--help-all")
     for kind in all_kinds(apprise=True).values():
         section = shown.partition(f"\n{kind.name}: ")[2].partition("\n\n")[0]
-        assert section in shell.run("channels", "set", "--help")
+        assert section in shell.run("channels", "set", "--help-all")
         for one in kind.settings:
             assert f"\n  {one.name}{'*' * one.required} " in section
     shell.write("xoxb-1")

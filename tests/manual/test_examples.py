@@ -122,7 +122,7 @@ def test_commands_named_anywhere_exist_with_their_options():
 
     def exists(line):
         words = list(takewhile(lambda word: word not in {"--", "|", "#"}, line.split()[1:]))
-        command, options = root, {"--help"}
+        command, options = root, {"--help", "--help-all"}
         while command is not None:
             for parameter in command.params:
                 options.update(parameter.opts, parameter.secondary_opts)

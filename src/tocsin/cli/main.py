@@ -28,6 +28,7 @@ from tocsin.cli.common.identity_options import (
     with_identity_options,
 )
 from tocsin.cli.common.running import run_command
+from tocsin.cli.common.short_help import add_short_help
 from tocsin.cli.discover import command as discover
 from tocsin.cli.exec import command as exec_command
 from tocsin.cli.executions import commands as executions
@@ -179,4 +180,5 @@ def run(args: Sequence[str]) -> int:
 def _build_root_command() -> Any:
     command = typer.main.get_command(app)
     hide_flag_metavars(command)
+    add_short_help(command)
     return command

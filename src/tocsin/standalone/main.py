@@ -39,7 +39,7 @@ Run a command, and report its start and its end to a monitor.
   --namespace NAME       Namespace, instead of $TOCSIN_NAMESPACE.
 """
 
-_HELP = {"-h", "--help"}
+_HELP = {"-h", "--help", "--help-all"}
 _GLOBAL_OPTIONS = {"--server", "--key", "--namespace"}
 
 

@@ -23,7 +23,7 @@ nowhere = nowhere_fixture
 
 
 def test_help_names_the_commands_and_the_exit_codes(capsys: pytest.CaptureFixture[str]) -> None:
-    assert run(["--help"]) == 0
+    assert run(["--help-all"]) == 0
     shown = capsys.readouterr().out
     names = ("serve", "migrate", "config", "version", "jobs", "executions", "nodes", "status")
     for command in names:

@@ -56,7 +56,7 @@ def app(monkeypatch: pytest.MonkeyPatch) -> Iterator[App]:
 
 def test_every_setting_is_an_option(capsys: Captured, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("COLUMNS", "80")
-    assert run(["serve", "-h"]) == 0
+    assert run(["serve", "--help-all"]) == 0
     shown = re.sub(r"\s+", " ", capsys.readouterr().out)
     for setting in settings_catalogue():
         assert f" {setting.option} " in shown
@@ -106,7 +106,7 @@ def test_refused_settings_are_named(app: App, capsys: Captured) -> None:
         "Error: 2 settings are not valid\n"
         "  --port 'x': must be a whole number, 0 to 65535\n"
         "  --log-level 'loud': must be one of debug, info, warning, error\n"
-        "'tocsin serve --help' shows every setting with its range.\n"
+        "'tocsin serve --help-all' shows every setting with its range.\n"
     )
     assert app.settings == []
 

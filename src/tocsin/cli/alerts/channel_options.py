@@ -23,7 +23,7 @@ def create_channel(
         typer.Option(
             "--kind",
             metavar="KIND",
-            help="One of the kinds below.",
+            help="Such as slack, email or pagerduty.",
             autocompletion=complete_channel_kinds,
         ),
     ] = "webhook",

@@ -98,7 +98,7 @@ def _examine_here(
         wrong.append(str(error))
     else:
         results |= examine(settings, send_test=send_test)
-    remedy = "correct it; `tocsin serve --help` lists every setting with its range"
+    remedy = "correct it; `tocsin serve --help-all` lists every setting with its range"
     findings = [Finding(code="setting", problem=one, remedy=remedy) for one in wrong]
     findings += results.get("settings", CheckResult()).findings
     results["settings"] = CheckResult(findings=findings, detail="from this shell's variables")

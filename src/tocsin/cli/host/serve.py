@@ -9,6 +9,7 @@ from typer.core import TyperCommand
 
 from tocsin.cli.common.groups import HELP_OPTIONS, hide_flag_metavars
 from tocsin.cli.common.running import run_command
+from tocsin.cli.common.short_help import add_short_help
 from tocsin.cli.common.signatures import keyword_parameter, with_parameters
 from tocsin.cli.host.lean_imports import import_lean_libraries
 from tocsin.domain.errors import InvalidInput
@@ -42,7 +43,8 @@ class _ServeCommand(TyperCommand):
         sections: dict[str, list[Any]] = {}
         for option in self.get_params(ctx):
             group = getattr(option, "rich_help_panel", None) or "Help"
-            sections.setdefault(group, []).append(option.get_help_record(ctx))
+            if not option.hidden:
+                sections.setdefault(group, []).append(option.get_help_record(ctx))
         for group, rows in sections.items():
             with formatter.section(group):
                 formatter.write_dl(rows, col_max=4)
@@ -63,6 +65,7 @@ def build_serve_command() -> Any:
     )(with_parameters(_serve, [context, *options]))
     command = typer.main.get_command(app)
     hide_flag_metavars(command)
+    add_short_help(command, "serve")
     return command
 
 

@@ -33,7 +33,7 @@ def effective_settings(options: Mapping[str, Any]) -> Settings:
     raise usage_error(
         f"{what} not valid",
         details=problems,
-        hint="'tocsin serve --help' shows every setting with its range.",
+        hint="'tocsin serve --help-all' shows every setting with its range.",
     )
 
 

@@ -33,7 +33,7 @@ def _update(
     change = build_job_definition({"name": None, **options}, as_patch=True)
     if not change:
         raise usage_error(
-            "say what to change: --every 30s, --url https://…; --help lists all options"
+            "say what to change: --every 30s, --url https://…; --help-all lists all options"
         )
     if auth := change.get("target", {}).get("auth"):
         # Clear the fields of the other authentication type.

@@ -239,7 +239,9 @@ def _update(*, monitor: str, server: str, as_json: bool, **options: Any) -> None
 
     change = build_monitor_definition(options)
     if not change:
-        raise usage_error("say what to change: --every 30s, --grace 10m; --help lists all options")
+        raise usage_error(
+            "say what to change: --every 30s, --grace 10m; --help-all lists all options"
+        )
     schedule = change.get("schedule", {})
     with connect(server) as client, errors_with_option_names(JOB_OPTIONS | OPTIONS):
         if schedule:

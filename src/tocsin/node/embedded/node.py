@@ -234,7 +234,7 @@ def _parse_settings(values: Mapping[str, Any]) -> Settings:
             raise TypeError(f"{name} is left to the program; the node's logger is `tocsin`")
         if name not in Settings.model_fields:
             near = difflib.get_close_matches(name, Settings.model_fields, 1)
-            hint = f"did you mean {near[0]}?" if near else "`tocsin serve --help` lists them"
+            hint = f"did you mean {near[0]}?" if near else "`tocsin serve --help-all` lists them"
             raise TypeError(f"{name} is not a setting; {hint}")
     try:
         return Settings(**{name: _setting_value(value) for name, value in values.items()})

@@ -82,7 +82,7 @@ def parse_args(args: Sequence[str]) -> ExecOptions | None:
                 value = args[index]
                 index += 1
             values[name] = value
-        elif name in {"-h", "--help"} or "--" not in args[index:]:
+        elif name in {"-h", "--help", "--help-all"} or "--" not in args[index:]:
             return None
         else:
             command = args[args.index("--", index) + 1 :]
