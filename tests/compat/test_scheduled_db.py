@@ -3,6 +3,7 @@
 import json
 from dataclasses import replace
 from typing import Any
+from unittest.mock import ANY
 
 import pytest
 
@@ -178,12 +179,14 @@ async def test_the_status_of_a_job_over_its_life(client: Client) -> None:
     client.api.clock.now += MINUTE
     [claim] = await client.api.claim()
     running = {**waiting, "status": "in_progress", "executing_node_id": "node of inc-a"}
-    assert await client.ask("GET", f"{path}/status") == running
+    assert await client.ask("GET", f"{path}/status") == running | {"attempt_count": 1}
 
     await client.api.record(build.fail(claim, client.api.clock.now, **TIMEOUT))
     assert await status_of(client, made["id"]) == "in_progress"
+    assert (await client.ask("GET", f"{path}/status"))["attempt_count"] == 1
     client.api.clock.now += 2 * SECOND
     [claim] = await client.api.claim()
+    assert (await client.ask("GET", f"{path}/status"))["attempt_count"] == 2
     await client.api.record(build.succeed(claim, client.api.clock.now))
     assert await client.ask("GET", f"{path}/status") == {
         **waiting,
@@ -316,7 +319,7 @@ async def test_health_and_cluster(client: Client) -> None:
         "role": "leader",
         "node_id": "node-a",
         "leader": "",
-        "memory": None,
+        "memory": ANY,
         "jobs": {"current_count": 2, "limit": 10_000, "available": 9_998},
         "jobs_by_status": {
             "pending": 0,
@@ -387,6 +390,32 @@ async def test_a_node_joins_by_sharing_the_database(client: Client) -> None:
     assert answer == {"success": True, "message": "Node node of inc-b is a member of the cluster"}
     answer = await client.ask("POST", "/join", {}, status=400)
     assert answer == {"error": "node_id: is required; address: is required"}
+
+
+async def test_a_key_of_one_namespace_sees_the_memory_of_its_own_jobs(client: Client) -> None:
+    await create(client)
+    stats = client.api.context.services.stats
+    own, limit = (await stats.usage()).bytes, stats.limits.max_bytes
+    other = {"schedule": {"every": "1h"}, "target": {"log": "of another namespace"}}
+    await client.api.ask("POST", "/api/v1/jobs", json=other, status=201)
+    assert (await client.ask("GET", "/health"))["memory"] == {
+        "current_bytes": own,
+        "limit_bytes": limit,
+        "available_bytes": limit - own,
+        "utilization_percent": round(100 * own / limit, 2),
+    }
+
+
+async def test_the_limit_of_the_namespace_is_the_one_reported(client: Client) -> None:
+    await client.api.ask("PUT", f"/api/v1/limits/{NAMESPACE}", json={"max_jobs": 2}, status=201)
+    other = {"schedule": {"every": "1h"}, "target": {"log": "of another namespace"}}
+    await client.api.ask("POST", "/api/v1/jobs", json=other, status=201)
+    await create(client)
+    await create(client)
+    refused = await client.ask("POST", "/jobs", ONCE, status=507)
+    assert (refused["type"], refused["current"], refused["limit"]) == ("count", 2, 2)
+    health = await client.ask("GET", "/health")
+    assert health["jobs"] == {"current_count": 2, "limit": 2, "available": 0}
 
 
 @pytest.mark.parametrize(

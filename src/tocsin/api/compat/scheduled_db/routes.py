@@ -4,7 +4,7 @@ from collections import Counter
 
 from fastapi import APIRouter, Request, Response
 
-from tocsin.api.auth.authenticator import check_permission, get_caller
+from tocsin.api.auth.authenticator import check_permission, get_caller, get_caller_scope
 from tocsin.api.auth.route_requirements import RoutePermission, requires
 from tocsin.api.compat.jobs import DialectJobs
 from tocsin.api.compat.request_fields import RequestFields
@@ -24,7 +24,7 @@ from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.api.system.metrics import metrics_endpoint
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
-from tocsin.domain.jobs.codec import json_text
+from tocsin.domain.jobs.codec import json_text, spec_text
 from tocsin.domain.jobs.model import JobStatus, Json
 from tocsin.store.port import JobView
 
@@ -35,6 +35,7 @@ _MAX_EXECUTIONS = 100
 def add_routes(router: APIRouter, context: ApiContext) -> None:
     """Add the job, execution and cluster routes."""
     limits, stats, cluster = context.body_limits, context.services.stats, context.services.cluster
+    namespace_limits = context.services.jobs.namespace_limits
     strict = context.compat is not None and context.compat.strict
 
     def scoped(request: Request) -> DialectJobs:
@@ -52,16 +53,30 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
                 return view
         raise NotFound("Job not found")
 
-    async def capacity_response(error: CapacityExceeded, definition: Json) -> Response:
+    async def get_max_jobs(request: Request) -> int:
+        """Return the lower of the server's limit and that of the caller's namespace."""
+        own = (await namespace_limits.get()).max_jobs.get(get_caller_scope(request).namespace)
+        return stats.limits.max_jobs if own is None else min(own, stats.limits.max_jobs)
+
+    async def capacity_response(
+        request: Request, error: CapacityExceeded, definition: Json
+    ) -> Response:
         """Build the 507 response for an exceeded job limit."""
         context.metrics.count_rejection(error.limit)
         usage, count = await stats.usage(), error.limit != "bytes"
+        if error.limit == "namespace_jobs":
+            current = usage.by_namespace.get(get_caller_scope(request).namespace, 0)
+            limit = await get_max_jobs(request)
+        elif count:
+            current, limit = usage.jobs, stats.limits.max_jobs
+        else:
+            current, limit = usage.bytes, stats.limits.max_bytes
         return json_response(
             {
                 "error": str(error),
                 "type": "count" if count else "memory",
-                "current": usage.jobs if count else usage.bytes,
-                "limit": stats.limits.max_jobs if count else stats.limits.max_bytes,
+                "current": current,
+                "limit": limit,
                 "requested": 1 if count else len(json_text(definition)),
             },
             507,
@@ -82,7 +97,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
                     name, definition, same=lambda job: get_client_job_id(job) == job_id
                 )
         except CapacityExceeded as error:
-            return await capacity_response(error, definition)
+            return await capacity_response(request, error, definition)
         return json_response(job_json(view.job))
 
     @router.get("/jobs")
@@ -160,28 +175,31 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
         now, ready = context.now(), await context.is_ready()
         degraded = ready and (await stats.health()).degraded
         found = await scoped(request).render_all(
-            lambda view: (status.derive_job_status(view, now), status.get_last_fire_time(view))
+            lambda view: (
+                status.derive_job_status(view, now),
+                status.get_last_fire_time(view),
+                len(spec_text(view.job.spec).encode()),
+            )
         )
-        counts = Counter(one for one, _ in found)
+        counts = Counter(job_status for job_status, _, _ in found)
         by_status = {one: counts[one] for one in status.STATUSES}
         failures = counts[status.FAILED] + counts[status.TIMEOUT]
-        last_at = epoch_seconds(max((last for _, last in found if last is not None), default=None))
+        last_at = epoch_seconds(max((last for _, last, _ in found if last is not None), default=None))
         healthy = "ok" if strict else "healthy"
-        usage = await stats.usage()
-        max_jobs, size = stats.limits.max_jobs, stats.limits.max_bytes
+        max_jobs, max_bytes = await get_max_jobs(request), stats.limits.max_bytes
+        # The total would reveal the usage of other namespaces.
+        sees_total = get_caller(request).sees_all_namespaces
+        used = (await stats.usage()).bytes if sees_total else sum(size for _, _, size in found)
         return json_response(
             {
                 "status": "degraded" if degraded else healthy if ready else "unhealthy",
                 **nodes.node_role_json(await cluster.snapshot()),
-                # Total usage requires access to all namespaces.
                 "memory": {
-                    "current_bytes": usage.bytes,
-                    "limit_bytes": size,
-                    "available_bytes": max(0, size - usage.bytes),
-                    "utilization_percent": round(100 * usage.bytes / max(1, size), 2),
-                }
-                if get_caller(request).sees_all_namespaces
-                else None,
+                    "current_bytes": used,
+                    "limit_bytes": max_bytes,
+                    "available_bytes": max(0, max_bytes - used),
+                    "utilization_percent": round(100 * used / max(1, max_bytes), 2),
+                },
                 "jobs": {
                     "current_count": len(found),
                     "limit": max_jobs,

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from tocsin.api.compat.jobs import ExecutionStage, get_execution_stage
 from tocsin.api.compat.scheduled_db.jobs import epoch_seconds, get_client_job_id
-from tocsin.domain.executions.model import Attempt, ErrorKind, Execution
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobStatus, Json
 from tocsin.store.port import JobView
@@ -56,10 +56,17 @@ def summary_json(view: JobView, now: Millis) -> dict[str, Json]:
     return {
         "job_id": get_client_job_id(view.job),
         "status": status,
-        "attempt_count": 0 if last is None else len(last.attempts),
+        "attempt_count": 0 if last is None else _count_attempts(last, now),
         "created_at": epoch_seconds(view.job.created_at),
         "completed_at": epoch_seconds(ended),
     }
+
+
+def _count_attempts(execution: Execution, now: Millis) -> int:
+    """Count the attempts that have begun. A running one is stored only when it ends."""
+    # An execution can be claimed before it is due.
+    starts_at = execution.available_at or execution.due
+    return len(execution.attempts) + (execution.state is State.CLAIMED and starts_at <= now)
 
 
 def state_json(view: JobView, now: Millis, nodes: Mapping[str, str]) -> dict[str, Json]:
