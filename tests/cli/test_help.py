@@ -78,8 +78,8 @@ def test_help_all_is_accepted_where_nothing_is_left_out(show):
 
 @pytest.mark.parametrize("path", SUMMARIES)
 def test_examples_use_existing_commands_and_options(show, path):
-    for words in examples(show(path, "--help")):
-        words = words[words.index("tocsin") + 1 :]
+    for example in examples(show(path, "--help")):
+        words = example[example.index("tocsin") + 1 :]
         command = COMMANDS.get(" ".join(words[:2])) or COMMANDS[words[0]]
         known = {"--", "--help"}.union(*(param.opts for param in command.params))
         own = words[: words.index("--")] if "--" in words else words

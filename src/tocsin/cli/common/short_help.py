@@ -4,7 +4,7 @@ import re
 import shutil
 import textwrap
 from functools import cache
-from typing import Any
+from typing import Annotated, Any
 
 import typer
 
@@ -47,12 +47,20 @@ def _help_all_option() -> Any:
             typer.echo(ctx.get_help())
             raise typer.Exit
 
-    # Hidden, because it is the same as --help unless that is short, and then --help names it.
-    option = typer.Option(
-        False, HELP_ALL, callback=show_all, is_eager=True, expose_value=False, hidden=True
-    )
     holder = typer.Typer(add_completion=False)
-    holder.command()(lambda help_all=option: None)
+
+    @holder.command()
+    def declare(
+        # Hidden, because it is the same as --help unless that is short, and then --help names it.
+        _all: Annotated[
+            bool,
+            typer.Option(
+                HELP_ALL, callback=show_all, is_eager=True, expose_value=False, hidden=True
+            ),
+        ] = False,
+    ) -> None:
+        """Typer builds options only from a function's parameters."""
+
     return typer.main.get_command(holder).params[0]
 
 

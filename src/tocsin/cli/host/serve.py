@@ -43,8 +43,8 @@ class _ServeCommand(TyperCommand):
         sections: dict[str, list[Any]] = {}
         for option in self.get_params(ctx):
             group = getattr(option, "rich_help_panel", None) or "Help"
-            if not option.hidden:
-                sections.setdefault(group, []).append(option.get_help_record(ctx))
+            if row := option.get_help_record(ctx):
+                sections.setdefault(group, []).append(row)
         for group, rows in sections.items():
             with formatter.section(group):
                 formatter.write_dl(rows, col_max=4)
