@@ -65,6 +65,7 @@ lint: $(SYNCED)  ## Check format, lint, types, layers and generated files
 	$(BIN)/mypy
 	$(BIN)/lint-imports --no-logo
 	$(BIN)/python tools/configuration_reference.py --check
+	$(BIN)/python tools/metrics_reference.py --check
 	$(BIN)/python tools/sync_client.py --check
 	$(BIN)/python tools/ui.py npm run --silent lint
 	$(BIN)/python tools/ui.py npm run --silent types
@@ -117,8 +118,9 @@ format: $(SYNCED)  ## Format the code and apply automatic lint fixes
 	$(BIN)/ruff format .
 	$(BIN)/python tools/ui.py npm run --silent format
 
-docs: $(SYNCED)  ## Generate docs/operations/configuration.md from the settings
+docs: $(SYNCED)  ## Generate the manual's lists of settings and metrics
 	$(BIN)/python tools/configuration_reference.py
+	$(BIN)/python tools/metrics_reference.py
 
 clean:  ## Remove build output and environments; keep data/
 	rm -rf bench/peers/.venv bench/peers/node_modules

@@ -1,9 +1,10 @@
 """Generate the configuration reference from the settings; --check only compares it."""
 
-import argparse
 import sys
 from collections.abc import Iterator, Sequence
 from pathlib import Path
+
+from generated_page import write_or_check
 
 from tocsin.cli.host.catalogue import Setting, SettingKind, group_settings, settings_catalogue
 
@@ -37,20 +38,7 @@ def reference() -> str:
 
 def main(arguments: Sequence[str]) -> int:
     """Write the document, or check it; the exit code."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--check", action="store_true", help="change nothing")
-    check = parser.parse_args(arguments).check
-    wanted = reference()
-    present = TARGET.read_text("utf-8") if TARGET.exists() else ""
-    if present == wanted:
-        print(f"{TARGET.name} is up to date")
-        return 0
-    if check:
-        print(f"{TARGET.name} is out of date: run `make docs`", file=sys.stderr)
-        return 1
-    TARGET.write_text(wanted, "utf-8")
-    print(f"wrote {TARGET.name}")
-    return 0
+    return write_or_check(TARGET, reference(), arguments)
 
 
 def _table(settings: Sequence[Setting]) -> Iterator[str]:

@@ -1,6 +1,6 @@
 """docs/operations/configuration.md is made from the settings."""
 
-import importlib.util
+import importlib
 from pathlib import Path
 from types import ModuleType
 
@@ -12,15 +12,9 @@ ROOT = Path(__file__).parents[2]
 
 
 @pytest.fixture
-def tool() -> ModuleType:
-    spec = importlib.util.spec_from_file_location(
-        "configuration_reference", ROOT / "tools" / "configuration_reference.py"
-    )
-    assert spec is not None
-    assert spec.loader is not None
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+def tool(monkeypatch: pytest.MonkeyPatch) -> ModuleType:
+    monkeypatch.syspath_prepend(ROOT / "tools")
+    return importlib.import_module("configuration_reference")
 
 
 def test_the_document_is_up_to_date(tool: ModuleType) -> None:

@@ -52,27 +52,27 @@ class Metrics(Collector):
             "tocsin_attempts", "Calls that ended, by error kind or success", ["outcome"]
         )
         self._lateness = FastHistogram(
-            "tocsin_lateness_seconds", "Delay of the first call after its due", LATENESS_BOUNDS
+            "tocsin_lateness_seconds", "Start delay of first attempts", LATENESS_BOUNDS
         )
         self._calls = FastHistogram(
-            "tocsin_call_duration_seconds", "Length of a call, whatever its end", CALL_BOUNDS
+            "tocsin_call_duration_seconds", "Duration of calls", CALL_BOUNDS
         )
         self._claim_seconds = FastHistogram(
-            "tocsin_claim_duration_seconds", "Length of a claim in the store", STORE_BOUNDS
+            "tocsin_claim_duration_seconds", "Time to claim a batch of executions", STORE_BOUNDS
         )
         self._claim_sizes = FastHistogram(
-            "tocsin_claim_batch_size", "Executions taken by a claim", BATCH_BOUNDS
+            "tocsin_claim_batch_size", "Executions claimed in a batch", BATCH_BOUNDS
         )
         self._record_seconds = FastHistogram(
-            "tocsin_record_duration_seconds", "Length of a record in the store", STORE_BOUNDS
+            "tocsin_record_duration_seconds", "Time to store a batch of results", STORE_BOUNDS
         )
         self._record_sizes = FastHistogram(
-            "tocsin_record_batch_size", "Results stored by a record", BATCH_BOUNDS
+            "tocsin_record_batch_size", "Results stored in a batch", BATCH_BOUNDS
         )
         self._rejections = FastCounter(
             "tocsin_capacity_rejections", "Requests refused because a limit is reached", ["limit"]
         )
-        self._store_errors = FastCounter("tocsin_store_errors", "Errors of the store", ["code"])
+        self._store_errors = FastCounter("tocsin_store_errors", "Database errors", ["code"])
         self._series: tuple[FastCounter | FastHistogram, ...] = (
             self._fires,
             self._executions,
@@ -98,17 +98,17 @@ class Metrics(Collector):
         gauge = partial(Gauge, registry=self.registry)
         self._in_flight = gauge("tocsin_in_flight", "Running calls on this node")
         self._held = gauge("tocsin_held", "Executions claimed by this node and not ended")
-        self._lease_held = gauge("tocsin_lease_held", "Whether this node holds a valid lease")
+        self._lease_held = gauge("tocsin_lease_held", "Whether this node may run jobs")
         self._clock_set_back = gauge(
             "tocsin_clock_set_back_seconds",
             "How far the scheduling clock was set back within the last hour",
         )
         self._store_up = gauge(
-            "tocsin_store_up", "Whether the store responded when these metrics were read"
+            "tocsin_store_up", "Whether this node reached the database"
         )
         self._store_gauges: list[Metric] = []
         self._connection_counts: tuple[Callable[[], int], ...] = (int, int, int)
-        Info("tocsin_build", "What is running", registry=self.registry).info(
+        Info("tocsin_build", "The version that runs", registry=self.registry).info(
             {"version": version, "node": node}
         )
         self.registry.register(self)
@@ -293,7 +293,7 @@ class Metrics(Collector):
         """
         families = []
         for family in self.registry.collect():
-            if family.name not in _STORE_METRICS:
+            if family.name not in STORE_METRICS:
                 for at, sample in enumerate(family.samples):
                     family.samples[at] = sample._replace(
                         labels={**sample.labels, "node": self._node}
@@ -307,7 +307,7 @@ class Metrics(Collector):
 _SUCCESS = "success"
 _SCHEDULE = TriggerKind.SCHEDULE
 
-_STORE_METRICS = frozenset(
+STORE_METRICS = frozenset(
     {
         "tocsin_store_up",
         "tocsin_nodes",
@@ -322,6 +322,7 @@ _STORE_METRICS = frozenset(
         "tocsin_component_problems",
     }
 )
+"""The metrics that are read from the database, and so are the same on every node."""
 
 
 class _StaticCollector(Collector):

@@ -18,7 +18,7 @@ class ReplicationMetrics(Collector):
         self._node = node
         self.commits = FastHistogram(
             "tocsin_cluster_commit_duration_seconds",
-            "Length of a group of writes on the leader, with consensus",
+            "Time to commit a group of writes on the leader",
             STORE_BOUNDS,
         )
 

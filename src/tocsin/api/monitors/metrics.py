@@ -38,15 +38,16 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         monitors = context.services.monitors.with_scope(get_caller_scope(request))
         query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_MONITORS, now=context.now())
         page = await monitors.page(query)
-        return MetricsText(render_families(_monitor_gauges(page.items, context.now())))
+        return MetricsText(render_families(monitor_gauges(page.items, context.now())))
 
 
-def _monitor_gauges(monitors: Iterable[MonitorWithState], now: int) -> Sequence[Metric]:
+def monitor_gauges(monitors: Iterable[MonitorWithState], now: int) -> Sequence[Metric]:
+    """Return the health and last run of each monitor as metric families."""
     up = GaugeMetricFamily(
         "tocsin_monitor_up", "0 if a monitor is down", labels=["monitor", "health"]
     )
     duration = GaugeMetricFamily(
-        "tocsin_monitor_duration_seconds", "Length of the last run", labels=["monitor"]
+        "tocsin_monitor_duration_seconds", "Duration of the last run", labels=["monitor"]
     )
     success = GaugeMetricFamily(
         "tocsin_monitor_success_timestamp_seconds", "The last success", labels=["monitor"]
