@@ -77,12 +77,12 @@ class BuildUi(BuildHookInterface):  # type: ignore[type-arg,misc]  # hatchling i
 
 
 def _manual() -> dict[str, str]:
-    """The files of the manual, which a node serves, and their places. Screenshots are too large."""
+    """The files of the manual, which a node serves, and their places."""
     found = [ROOT / "README.md", ROOT / "CHANGELOG.md", *ROOT.glob("docs/**/*")]
     return {
         str(path): f"tocsin/manual/{path.relative_to(ROOT).as_posix()}"
         for path in found
-        if path.is_file() and path.suffix != ".png"
+        if path.is_file()
     }
 
 

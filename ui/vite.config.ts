@@ -84,6 +84,7 @@ export default defineConfig({
     // the budget of 300 kB after compression that tests/e2e/test_size.py enforces.
     chunkSizeWarningLimit: 970,
     rolldownOptions: {
+      input: { index: "index.html", manual: "src/manual/main.ts" },
       output: { codeSplitting: { groups: [{ name: entryChunkName, debugName: "first" }] } },
     },
     assetsInlineLimit: 0,

@@ -8,6 +8,7 @@ import sys
 import tarfile
 import zipfile
 from pathlib import Path
+from urllib.parse import urljoin
 
 import pytest
 
@@ -88,7 +89,12 @@ def test_the_archives_hold_the_program_with_its_web_ui(
         served = node.client.get(first)
         assert served.headers["content-encoding"] == "gzip"
         assert len(served.content) > 100_000
-        assert "<h1" in node.client.get("/manual/docs/usage/install.md").text
+        manual = node.client.get("/manual/").text
+        assert 'href="./docs/usage/install.md"' in manual.partition("<main>")[0]
+        needed = re.findall(r'<(?:script|img|link) [^>]*(?:src|href)="([^"]+)"', manual)
+        assert {Path(path).suffix for path in needed} == {".js", ".css", ".svg", ".png"}
+        for path in [*needed, "search.json", "docs/usage/install.md"]:
+            assert node.client.get(urljoin("/manual/", path)).status_code == 200, path
         assert node.terminate() == 0
     finally:
         node.close()

@@ -50,7 +50,8 @@ from tocsin.api.secrets import routes as secrets
 from tocsin.api.server.head_requests import HeadMiddleware
 from tocsin.api.server.preset_response import PresetResponseMiddleware
 from tocsin.api.server.request_log import RequestLogMiddleware
-from tocsin.api.site import demo, manual, openapi_page, single_file, status_page, ui
+from tocsin.api.site import demo, openapi_page, single_file, status_page, ui
+from tocsin.api.site.manual import routes as manual
 from tocsin.api.sources import routes as sources
 from tocsin.api.stats import job_history, timeline
 from tocsin.api.system import cluster, doctor
@@ -226,7 +227,7 @@ def create_api(context: ApiContext) -> FastAPI:
         demo.add_routes(app, context)
     status_page.add_routes(app, context)
     openapi_page.add_routes(app)
-    manual.add_routes(app)
+    manual.add_routes(app, context.ui)
     single_file.add_routes(app, context.version)
     ui.add_routes(app, context.ui)
     app.openapi = lambda: openapi_document(app)  # type: ignore[method-assign]  # as FastAPI documents it

@@ -1,0 +1,1 @@
+"""The manual of this version, which every node serves, so that links to it need no internet."""

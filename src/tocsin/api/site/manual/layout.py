@@ -1,0 +1,78 @@
+"""The HTML around a page of the manual: the header with the search field, and the sidebar."""
+
+from collections.abc import Iterator
+from functools import lru_cache
+from html import escape
+
+from tocsin.api.site.manual.pages import INDEX, Link, Page, read_page, table_of_contents
+
+# All links are relative, so they also work below the path of a proxy. On a phone the sidebar is a
+# popover, which needs no script.
+_PAGE = """<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<title>{title} · Tocsin manual</title>
+<link rel="icon" type="image/svg+xml" href="{root}../favicon.svg">
+<link rel="stylesheet" href="{root}manual.css">
+{script}
+<header>
+<a class="skip" href="#content">Skip to content</a>
+<button type="button" popovertarget="contents" aria-label="Contents">☰</button>
+<a class="brand" href="{root}{index}" aria-label="Tocsin manual">
+<img src="{root}../favicon.svg" alt="" width="24" height="24"><span>Tocsin manual</span></a>
+{search}
+<a class="app" href="{root}../">Web UI</a>
+</header>
+<nav id="contents" popover aria-label="Contents">
+{contents}
+</nav>
+<main>
+<article id="content">
+{body}</article>
+</main>
+</html>
+"""
+# The script applies the web UI's colour scheme, so the first paint waits for it.
+_SCRIPT = '<script type="module" blocking="render" src="{root}../{script}"></script>'
+_SEARCH = """<form role="search" action="{root}search.json">
+<input type="search" aria-label="Search the manual" placeholder="Search" autocomplete="off"
+ autocapitalize="off" spellcheck="false" aria-keyshortcuts="/">
+<div id="results" hidden><p role="status"></p><ol></ol></div>
+</form>"""
+
+
+@lru_cache(maxsize=128)
+def render_page(name: str, script: str | None) -> str:
+    """Render a whole page. Without the path of the built ``script``, it has no search."""
+    page, root = read_page(name), "../" * name.count("/") or "./"
+    return _PAGE.format(
+        title=escape(page.title),
+        root=root,
+        index=INDEX,
+        script=_SCRIPT.format(root=root, script=script) if script else "",
+        search=_SEARCH.format(root=root) if script else "",
+        contents="\n".join(_render_contents(name, page, root)),
+        body=page.html,
+    )
+
+
+def _render_contents(name: str, page: Page, root: str) -> Iterator[str]:
+    """List the subjects, with the current page's subject open and its headings below it."""
+
+    def entry(link: Link) -> str:
+        start = f'<li><a href="{root}{link.target}"'
+        if link.target != name:
+            return f"{start}>{escape(link.title)}</a></li>"
+        headings = "".join(
+            f'<li><a href="{heading.target}">{escape(heading.title)}</a></li>'
+            for heading in page.headings
+        )
+        below = f"<ul>{headings}</ul>" if headings else ""
+        return f'{start} aria-current="page">{escape(link.title)}</a>{below}</li>'
+
+    yield f"<ul>{entry(Link(title='Start', target=INDEX))}</ul>"
+    for subject, links in table_of_contents().items():
+        state = " open" if any(link.target == name for link in links) else ""
+        entries = "".join(map(entry, links))
+        yield f"<details{state}><summary>{escape(subject)}</summary><ul>{entries}</ul></details>"
