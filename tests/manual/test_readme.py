@@ -88,8 +88,22 @@ def test_the_readme_works_from_top_to_bottom(tmp_path):
         # No later step has broken an earlier one.
         for job in "hello", "cleanup", "invoices":
             terminals.shell(f"tocsin jobs trigger {job} --wait")
-        terminals.shell("tocsin channels test demo")
         assert {seen.target for seen in terminals.receiver.seen} == {"/cleanup", "/invoices"}
         assert terminals.get("/monitors/backup")["health"] == "up"
         (incident,) = terminals.get("/incidents")["items"]
         assert [subject["name"] for subject in incident["subjects"]] == ["broken"]
+
+        # The reader's own channel gets the alerts, without an option that says so.
+        terminals.shell("tocsin channels create ops --url http://localhost:3000/alerts")
+        terminals.shell("tocsin monitors trigger backup --status failed")
+        wait_until(
+            lambda: any(
+                seen.target == "/alerts" and b"backup" in seen.body
+                for seen in terminals.receiver.seen
+            ),
+            "the new channel has the alert",
+        )
+
+        # The demo has a chain and a calendar.
+        assert terminals.get("/jobs/orders-report")["after"]
+        assert terminals.get("/jobs/payday")["schedule"]["calendar"] == "demo-office"

@@ -44,7 +44,7 @@ from tocsin.engine.maintenance.components import ComponentWatcher
 from tocsin.engine.maintenance.silent_sources import SilentSources
 from tocsin.node import databases
 from tocsin.node.components import add_checks
-from tocsin.node.demo import demo_jobs
+from tocsin.node.demo import CALENDAR, demo_calendar, demo_jobs
 from tocsin.node.first_key import create_key_directly, ensure_first_key
 from tocsin.node.listening import find_public_url_problem, link_base
 from tocsin.node.local_runner import run_local_runner
@@ -524,7 +524,9 @@ class Node:
     async def _add_demo_jobs(self) -> None:
         usage = await self._store.storage_usage()
         if usage.jobs == 0:
-            jobs = demo_jobs(self._url, self._clock.now())
+            now = self._clock.now()
+            await self._services.calendars.put(CALENDAR, demo_calendar(now))
+            jobs = demo_jobs(self._url, now)
             saved = await self._services.jobs.create_batch({"jobs": jobs})
             log.info("demo.added", jobs=len(saved.fresh))
 

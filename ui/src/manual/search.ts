@@ -4,6 +4,7 @@ import MiniSearch from "minisearch";
 export interface Section {
   page: string;
   heading: string;
+  entry: string;
   url: string;
   text: string;
 }
@@ -21,12 +22,19 @@ const EXCERPT_LEAD = 40;
 /** Words of a question that would have to occur in a section, but say nothing about it. */
 const STOP_WORDS = new Set("a an the how do does i my to is can what why".split(" "));
 
+/** Drops stop words, and makes the singular and plural of a word the same term. */
+function processTerm(word: string): string | null {
+  const term = word.toLowerCase();
+  if (STOP_WORDS.has(term)) return null;
+  return term.length > 4 ? term.replace(/ies$/, "y").replace(/(?<![su])s$/, "") : term;
+}
+
 /** Indexes the sections, and returns a function that finds the best ones for a query. */
 export function createSearch(sections: Section[]): (query: string) => Match[] {
   const index = new MiniSearch<Section & { id: number }>({
-    fields: ["page", "heading", "text"],
-    processTerm: (term) => (STOP_WORDS.has(term.toLowerCase()) ? null : term.toLowerCase()),
-    searchOptions: { boost: { page: 2, heading: 3 }, prefix: true, combineWith: "AND" },
+    fields: ["page", "heading", "entry", "text"],
+    processTerm,
+    searchOptions: { boost: { page: 2, heading: 3, entry: 5 }, prefix: true, combineWith: "AND" },
   });
   index.addAll(sections.map((section, id) => ({ ...section, id })));
 
@@ -47,9 +55,8 @@ export function createSearch(sections: Section[]): (query: string) => Match[] {
 
 function weight(section: Section, phrase: string): number {
   // The index splits a name such as TOCSIN_MAX_JOBS into common words.
-  const hasPhrase = `${section.page} ${section.heading} ${section.text}`
-    .toLowerCase()
-    .includes(phrase);
+  const text = `${section.page} ${section.heading} ${section.text}`.toLowerCase();
+  const hasPhrase = /[-_. ]/.test(phrase) && text.includes(phrase);
   const isAboutUse = !/^(CHANGELOG|docs\/internals\/)/.test(section.url);
   return (hasPhrase ? 10 : 1) * (isAboutUse ? 1 : 0.3) * (section.heading ? 1 : 1.5);
 }

@@ -71,7 +71,7 @@ def _render_contents(name: str, page: Page, root: str) -> Iterator[str]:
         below = f"<ul>{headings}</ul>" if headings else ""
         return f'{start} aria-current="page">{escape(link.title)}</a>{below}</li>'
 
-    yield f"<ul>{entry(Link(title='Start', target=INDEX))}</ul>"
+    yield f"<ul>{entry(Link(title='Introduction', target=INDEX))}</ul>"
     for subject, links in table_of_contents().items():
         state = " open" if any(link.target == name for link in links) else ""
         entries = "".join(map(entry, links))

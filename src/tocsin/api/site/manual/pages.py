@@ -46,6 +46,8 @@ class Section:
     page: str
     heading: str
     """Empty for the text below the page's title."""
+    entry: str
+    """The page's name in the table of contents; only for the text below its title."""
     url: str
     """Relative to the manual's root."""
     text: str
@@ -77,6 +79,7 @@ def table_of_contents() -> Mapping[str, Sequence[Link]]:
 def read_page(name: str) -> Page:
     """Render one of the Markdown files."""
     markdown, tokens = _markdown(), _parse(name)
+    _label_cells(tokens)
     headings = [
         (token.tag, Link(title=_plain_text(content), target=f"#{token.attrGet('id')}"))
         for token, content in pairwise(tokens)
@@ -93,6 +96,7 @@ def read_page(name: str) -> Page:
 
 def search_sections() -> Iterator[Section]:
     """Yield the sections of all pages."""
+    entries = {link.target: link.title for links in table_of_contents().values() for link in links}
     for name in manual_files():
         tokens = _parse(name) if name.endswith(".md") else []
         starts = [index for index, token in enumerate(tokens) if token.type == "heading_open"]
@@ -101,6 +105,7 @@ def search_sections() -> Iterator[Section]:
             yield Section(
                 page=_plain_text(tokens[starts[0] + 1]),
                 heading="" if is_first else _plain_text(tokens[start + 1]),
+                entry=entries.get(name, "") if is_first else "",
                 url=name if is_first else f"{name}#{tokens[start].attrGet('id')}",
                 text=" ".join(" ".join(map(_plain_text, tokens[start + 2 : end])).split()),
             )
@@ -125,10 +130,25 @@ def _parse(name: str) -> "list[Token]":
     return tokens
 
 
+def _label_cells(tokens: "list[Token]") -> None:
+    """Give table cells the name of their column, for phones, which show them one below another."""
+    columns: list[str] = []
+    remaining: Iterator[str] = iter(())
+    for token, content in pairwise(tokens):
+        if token.type == "table_open":
+            columns = []
+        elif token.type == "th_open":
+            columns.append(_plain_text(content))
+        elif token.type == "tr_open":
+            remaining = iter(columns)
+        elif token.type == "td_open" and (label := next(remaining)):
+            token.attrSet("data-label", label)
+
+
 def _plain_text(token: "Token") -> str:
     if token.type == "inline":
         return "".join(map(_plain_text, token.children or ()))
-    return " " if token.type == "softbreak" else token.content
+    return {"softbreak": " ", "tr_close": "·"}.get(token.type, token.content)
 
 
 def _without_missing_files(tokens: "list[Token]", page: str) -> "list[Token]":

@@ -1,0 +1,87 @@
+"""The served manual's search, sidebar and pictures, under the server's content security policy."""
+
+import re
+
+import pytest
+from playwright.sync_api import expect
+
+PHONE = {"viewport": {"width": 390, "height": 800}, "is_mobile": True, "has_touch": True}
+
+
+@pytest.fixture
+def node(shared_node):
+    return shared_node
+
+
+def first_result(page):
+    return page.get_by_role("search").get_by_role("link").first
+
+
+def test_search_finds_topics_names_and_misspelt_words(visit):
+    page = visit(key=None).open("/manual/docs/usage/install.md")
+    field = page.get_by_role("searchbox")
+    for query, target in {
+        "backfill": "usage/backfill.md",
+        "how do I replace cron": "commands/replace-cron.md",
+        "TOCSIN_MAX_MONITORS": "operations/configuration.md#limits",
+        "tocsin_executions_total": "operations/metrics.md#each-node",
+        "pagerdutty": "monitoring/channels.md#pagerduty",
+    }.items():
+        field.fill(query)
+        expect(first_result(page)).to_have_attribute("href", re.compile(f"/docs/{target}"))
+    field.fill("<img src=x> zzzzqq (")
+    expect(page.get_by_role("status")).to_contain_text("Nothing matches “<img src=x> zzzzqq (”")
+
+
+def test_search_works_with_the_keyboard_alone(visit):
+    page = visit(key=None).open("/manual/")
+    page.keyboard.press("/")
+    page.keyboard.type("master key")
+    expect(first_result(page)).to_contain_text("Master key")
+    page.keyboard.press("ArrowDown")
+    page.keyboard.press("Escape")
+    expect(first_result(page)).to_be_hidden()
+    page.get_by_role("searchbox").fill("master key")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("heading", name="Master key")).to_be_in_viewport()
+
+
+def test_search_recovers_from_a_failed_request(visit):
+    page = visit(key=None).open("/manual/")
+    page.route("**/search.json", lambda route: route.abort())
+    page.get_by_role("searchbox").fill("pool")
+    expect(page.get_by_role("status")).to_contain_text("did not respond")
+    page.unroute("**/search.json")
+    page.get_by_role("searchbox").fill("pools")
+    expect(first_result(page)).to_contain_text("Pools")
+
+
+@pytest.mark.parametrize(("device", "scheme"), [({}, "light"), (PHONE, "dark")])
+def test_a_reader_navigates_by_the_sidebar_and_sees_pictures(visit, device, scheme):
+    reader = visit(key=None, color_scheme=scheme, **device)
+    page = reader.open("/manual/")
+    contents = page.get_by_role("navigation", name="Contents")
+
+    def choose(*entries):
+        if device:
+            expect(contents).to_be_hidden()
+            page.get_by_role("button", name="Contents").click()
+        for entry in entries:
+            contents.get_by_text(entry, exact=True).click()
+
+    choose("Monitor", "Reliability")
+    expect(page.get_by_role("heading", level=1)).to_contain_text("Reliability")
+    expect(page.locator("main img")).not_to_have_js_property("naturalWidth", 0)
+    assert page.evaluate("document.documentElement.scrollWidth <= innerWidth")
+    choose("Missed runs")
+    expect(page.get_by_role("heading", name="Missed runs")).to_be_in_viewport()
+    expect(contents).to_be_visible(visible=not device)
+    page.get_by_role("searchbox").fill("digest")
+    expect(first_result(page)).to_be_in_viewport()
+    assert reader.violations() == []
+
+
+def test_the_manual_follows_the_colour_scheme_chosen_in_the_web_ui(visit):
+    reader = visit(key=None, color_scheme="light")
+    reader.context.add_init_script("localStorage.setItem('mantine-color-scheme-value', 'dark')")
+    expect(reader.open("/manual/").locator("html")).to_have_css("color-scheme", "dark")
