@@ -103,9 +103,7 @@ class Metrics(Collector):
             "tocsin_clock_set_back_seconds",
             "How far the scheduling clock was set back within the last hour",
         )
-        self._store_up = gauge(
-            "tocsin_store_up", "Whether this node reached the database"
-        )
+        self._store_up = gauge("tocsin_store_up", "Whether this node reached the database")
         self._store_gauges: list[Metric] = []
         self._connection_counts: tuple[Callable[[], int], ...] = (int, int, int)
         Info("tocsin_build", "The version that runs", registry=self.registry).info(

@@ -184,7 +184,9 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
         counts = Counter(job_status for job_status, _, _ in found)
         by_status = {one: counts[one] for one in status.STATUSES}
         failures = counts[status.FAILED] + counts[status.TIMEOUT]
-        last_at = epoch_seconds(max((last for _, last, _ in found if last is not None), default=None))
+        last_at = epoch_seconds(
+            max((last for _, last, _ in found if last is not None), default=None)
+        )
         healthy = "ok" if strict else "healthy"
         max_jobs, max_bytes = await get_max_jobs(request), stats.limits.max_bytes
         # The total would reveal the usage of other namespaces.
