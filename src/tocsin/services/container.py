@@ -29,7 +29,6 @@ from tocsin.services.executions.retry_scheduler import RetryScheduler
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.service import HookService
 from tocsin.services.jobs.definitions import JobDefaults
-from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.trial_calls import RequestRenderer, TrialCaller, TrialService
 from tocsin.services.monitors.json_reports import ReportService
 from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
@@ -229,7 +228,7 @@ def make_services(
             limits=MonitorLimits(
                 max_monitors=max_monitors,
                 retention=monitor_retention,
-                namespaces=LimitCache(store, now),
+                namespaces=jobs.namespace_limits,
             ),
         ),
         pings=PingService(

@@ -7,7 +7,8 @@ from tests.api.harness import JOBS
 from tests.api.runners.commands import CommandLab
 from tests.api.runners.schedules import NIGHTLY, allowed, send
 from tests.support import build
-from tests.support.stores import InMemory
+from tests.support.scale import sampled
+from tests.support.stores import InMemory, make_store
 
 API = "/api/v1"
 ETL = {"tags": ["etl"]}
@@ -75,7 +76,11 @@ class Chains:
         }
 
 
-@pytest.fixture
-async def chains():
-    async with guarded(InMemory(), attempt=build.attempt(1)) as server:
+@pytest.fixture(params=sampled(["sqlite", "postgres"], "sqlite"))
+async def chains(request, tmp_path):
+    store = InMemory() if request.param == "sqlite" else make_store(request.param, tmp_path)
+    if request.param != "sqlite":
+        await store.open()
+    async with guarded(store, attempt=build.attempt(1)) as server:
         yield await Chains(server).open()
+    await store.close()

@@ -7,6 +7,8 @@ from tests.api.access.chains import API, COMMAND, DAYS, ETL, LOAD, LOG, OFTEN, P
 from tests.api.dependencies.driver import site
 from tests.api.harness import JOBS, serving
 from tests.api.runners.schedules import NIGHTLY, errors
+from tests.api.sources.inventories import send
+from tocsin.services.common import documents
 from tocsin.services.jobs.definitions import JobDefaults
 
 __all__ = ["chains", "site"]
@@ -281,3 +283,62 @@ async def test_a_purge_is_audited_for_each_job_that_loses_runs(chains):
     await chains.api.claim()
     assert (await chains.api.ask("POST", f"{API}/pools/db/purge")).json() == {"purged": 1}
     assert await chains.audited("job.purge") == {"load": "pool db"}
+
+
+async def test_a_change_of_a_pool_is_audited_for_each_of_its_jobs(chains, monkeypatch):
+    monkeypatch.setattr(documents, "AUDIT_BATCH", 1)
+    await chains.put("pools/db", {"concurrency": 5, "description": "new"})
+    assert await chains.audited("job.limit") == {}
+    await chains.put("pools/db", {"concurrency": 1})
+    users = dict.fromkeys(["load", "hidden-grandchild"], "pool db")
+    assert await chains.audited("job.limit") == users
+
+
+async def test_a_source_obeys_the_minimum_interval_of_the_server(store):
+    async with serving(store, defaults=JobDefaults(min_interval=3_600_000)) as api:
+        await send(api, {"key": "load", **NIGHTLY})
+        await api.create(name="child", schedule=None, after=[{"monitor": "shop.load"}])
+        (warning,) = (await send(api, {"key": "load", **EVERY_MINUTE}))["warnings"]
+        assert "the job child" in warning["message"]
+        assert (await api.get(f"{JOBS}/child"))["inherited_schedule"]["cron"] == "0 2 * * *"
+
+
+@pytest.mark.parametrize("parent", ["mine", {"monitor": "mine"}])
+async def test_a_key_cannot_link_hidden_followers_to_its_own_url(chains, parent):
+    editor = await chains.server.of(role="editor", tags=["etl"])
+    for path, body in (("monitors/mine", ETL), ("jobs/mine", ETL | LOG)):
+        assert (await editor.put(f"{API}/{path}", json=body)).is_success
+    assert (await editor.post(f"{JOBS}/mine/hook")).is_success
+    link = {"after": [parent]}
+    assert "none of the tags" in await refusal(editor.patch(f"{JOBS}/build", json=link))
+    file = {"resources": {"jobs": [{"name": "build", **ETL, **LOG, **link}]}}
+    assert "none of the tags" in (await editor.post(f"{API}/plan", json=file)).text
+
+    await chains.api.ask("PATCH", f"{JOBS}/build", json=link)
+    assert await chains.audited("job.link") == {"hidden-on-demand": "job build"}
+    assert (await editor.patch(f"{JOBS}/build", json={"wait": "1h"})).is_success
+
+
+async def test_a_trigger_url_needs_the_permissions_for_one_of_each_follower(chains):
+    editor, hook = await chains.server.of(role="editor"), f"{JOBS}/build/hook"
+    await chains.api.ask("POST", f"{JOBS}/hidden-on-demand/pause")  # The URL outlasts a pause.
+    assert "permission command" in await refusal(editor.post(hook))
+    await chains.api.ask("POST", hook, status=201)
+    via = {"build": None, "hidden-on-demand": "job build"}
+    assert await chains.audited("job.create_hook") == via
+
+
+async def test_a_report_starts_the_jobs_that_were_linked_to_its_monitor(chains):
+    await chains.put("monitors/upload", ETL)
+    await chains.put("jobs/hidden-import", {"after": [{"monitor": "upload"}], **LOG})
+    await chains.put("jobs/hidden-mail", {"after": ["hidden-import"], **LOG})
+    pinger = await chains.server.of(role="operator", actions=["ping"], tags=["etl"])
+    for status in ("started", "succeeded"):
+        response = await pinger.post(f"{API}/monitors/upload/reports", json={"status": status})
+        assert (response.is_success, "hidden-" in response.text) == (True, False)
+    await chains.run_everything()
+    (run,) = (await chains.api.get(f"{JOBS}/hidden-import/executions"))["items"]
+    assert run["state"] == "succeeded"
+    via = {"build": None, "hidden-on-demand": "job build"}
+    via |= dict.fromkeys(["hidden-import", "hidden-mail"], "monitor upload")
+    assert await chains.audited("job.trigger") == via

@@ -52,7 +52,13 @@ def trace_edit(parent: Job | Monitor, followers: Iterable[Follower]) -> Iterator
                 yield job, changed
 
 
-def trace_success(parent: Job, followers: Iterable[Follower]) -> Iterator[Job]:
+def gains_trigger(before: Job, after: Job) -> bool:
+    """Whether an edit lets the successes of another parent start an unscheduled job."""
+    old, new = before.spec, after.spec
+    return new.inherits_schedule and new.schedule.is_on_demand and new.after[:1] != old.after[:1]
+
+
+def trace_success(parent: Job | Monitor, followers: Iterable[Follower]) -> Iterator[Job]:
     """Yield the jobs that an unscheduled parent's success starts; parents must come first."""
     started = {parent.id}
     for follower in followers:

@@ -21,6 +21,9 @@ from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.store.port import AuditStore, DocumentStore, NodeReader
 from tocsin.store.port.documents import Document, DocumentKind
 
+AUDIT_BATCH = 1_000
+"""Audit entries of a document's users in one transaction. With more, fires would wait for it."""
+
 MAX_DOCUMENTS = 1_000
 """Maximum number of documents per kind and namespace."""
 
@@ -157,10 +160,12 @@ class DocumentService(AuditedService[StoreT_co], ABC):
             stored = await self._store.put_document(
                 after,
                 if_version=None if before is None else before.version,
-                audit=[self._audit_entry(action, before, after), *indirect],
+                audit=[self._audit_entry(action, before, after), *indirect[:AUDIT_BATCH]],
             )
             if stored:
                 await self._after_save()
+                for start in range(AUDIT_BATCH, len(indirect), AUDIT_BATCH):
+                    await self._store.add_audit(indirect[start : start + AUDIT_BATCH])
                 return after, before is None
         raise Conflict(f"{name!r} is being edited concurrently; try again")
 

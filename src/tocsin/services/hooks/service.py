@@ -81,11 +81,12 @@ class HookService(AuditedService[_Store]):
             raise Forbidden(
                 "creating a trigger URL needs the permission trigger, which it passes on"
             )
-        await IndirectChanges.of(self).review_run(job)
+        entry = self._audit_entry("job.create_hook", job)
+        indirect = await IndirectChanges.of(self).review_trigger_source(entry.action, job)
         (await UpgradeGuard.load(self._store, now)).require([HOOK])
         token = new_token()
         hook = Hook(job_id=job.id, token_hash=hash_text(token), created_at=now)
-        await self._store.put_hook(hook, audit=[self._audit_entry("job.create_hook", job)])
+        await self._store.put_hook(hook, audit=[entry, *indirect])
         return hook, token
 
     async def delete(self, ref: str) -> None:

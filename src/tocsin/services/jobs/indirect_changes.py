@@ -1,13 +1,22 @@
-"""The rule for what a request changes or starts in resources other than the one that it names."""
+"""The rule for what a request changes or starts in resources other than the one that it names.
+
+A report or a delivery is owed its runs, so it is never refused for them. It acts for whoever made
+the link or the trigger URL, and that request is the one that is reviewed.
+"""
 
 import asyncio
-from collections.abc import Iterable
+from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Any, Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.edits import edit_schedule
-from tocsin.domain.dependencies.graph import affects_children, trace_edit, trace_success
+from tocsin.domain.dependencies.graph import (
+    affects_children,
+    gains_trigger,
+    trace_edit,
+    trace_success,
+)
 from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.model import Job
@@ -15,7 +24,6 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
-from tocsin.domain.targets.registry import TARGETS
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.namespace_limits import LimitCache
@@ -28,6 +36,7 @@ from tocsin.store.port import (
     JobStore,
     MonitorDefinitionStore,
 )
+from tocsin.store.port.documents import ResourceUser
 
 SLICE = 50
 """Jobs that are reviewed before yielding to the event loop."""
@@ -99,6 +108,17 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         started = trace_success(job, await self._store.list_followers(job))
         return self.review_action("job.trigger", started, job)
 
+    async def review_trigger_source(self, action: str, job: Job) -> list[AuditEntry]:
+        """Review a new trigger URL or first parent, which will also start a job's followers."""
+        if not job.spec.schedule.is_on_demand:
+            return []
+        # Paused ones too, because nothing reviews the source when they resume.
+        links = await self._store.list_followers(job)
+        followers = [link.job for link in links if link.inherits]
+        for follower in followers:
+            require_reach(self._scope, follower, edit=True)
+        return self.review_action(action, followers, job)
+
     async def review_end_of_backfill(self, job: Job) -> list[AuditEntry]:
         """Review the end of a job's running backfill, which ends those that follow it."""
         newest = await self._store.list_backfills(job.id, 1)
@@ -113,9 +133,11 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         self, before: Job | Monitor, after: Job | Monitor, limits: LimitCache
     ) -> list[AuditEntry]:
         """Review the edit of a parent, whose children take over its name and schedule."""
-        if not affects_children(before, after):
-            return []
         entries, checked = [], set[Schedule]()
+        if isinstance(before, Job) and isinstance(after, Job) and gains_trigger(before, after):
+            entries += await self.review_trigger_source("job.link", after)
+        if not affects_children(before, after):
+            return entries
         for old, new in trace_edit(after, await self._store.list_followers(after)):
             require_reach(self._scope, old, edit=True)
             if (schedule := new.spec.schedule) != old.spec.schedule and schedule not in checked:
@@ -135,9 +157,8 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         """Review a calendar's new days, which become part of the schedules that name it."""
         namespace, via = self._scope.namespace, f"{DocumentKind.CALENDAR} {calendar}"
         users = await self._store.find_users(namespace, DocumentKind.CALENDAR, calendar)
-        names = [user.name for user in users if user.kind == JOB]
         entries, checked = [], set[Schedule]()
-        for job in (await self._store.find_jobs(namespace, names)).values():
+        async for job in self._load_jobs(users):
             require_reach(self._scope, job, edit=True)
             # A draft may have another version of the job.
             if (old := job.spec.schedule).calendar == calendar and old not in checked:
@@ -160,16 +181,21 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                 entries.append(self._entry("silence.reschedule", subject, via))
         return entries
 
-    async def review_pool(self, pool: str) -> None:
-        """Review a pool's new limits. They govern its jobs, but change none, so none is audited."""
-        namespace, grant = self._scope.namespace, self._scope.grant
-        if all(grant.allows(kind.required_action or Action.DEFINE) for kind in TARGETS):
-            return  # The routes of pools need all tags, and a pool can have very many jobs.
-        users = await self._store.find_users(namespace, DocumentKind.POOL, pool)
-        for start in range(0, len(users), JOBS_PER_READ):
-            names = [user.name for user in users[start : start + JOBS_PER_READ]]
-            for job in (await self._store.find_jobs(namespace, names)).values():
-                require_reach(self._scope, job, edit=True)
+    async def review_pool(self, pool: str) -> list[AuditEntry]:
+        """Review a pool's new limits, which govern its jobs without changing their definitions."""
+        users = await self._store.find_users(self._scope.namespace, DocumentKind.POOL, pool)
+        entries = []
+        async for job in self._load_jobs(users):
+            require_reach(self._scope, job, edit=True)
+            entries.append(self._entry("job.limit", _subject(job), f"{DocumentKind.POOL} {pool}"))
+        return entries
+
+    async def _load_jobs(self, users: Sequence[ResourceUser]) -> AsyncIterator[Job]:
+        names = [user.name for user in users if user.kind == JOB]
+        for start in range(0, len(names), JOBS_PER_READ):
+            some = names[start : start + JOBS_PER_READ]
+            for job in (await self._store.find_jobs(self._scope.namespace, some)).values():
+                yield job
 
     def _limit_error(self, field: str, job: Job, cause: str) -> InvalidInput:
         subject = _mention(self._scope, job)

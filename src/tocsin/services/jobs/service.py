@@ -47,23 +47,21 @@ from tocsin.services.jobs.dependencies import (
     parent_job_names,
     require_inherited_interval,
 )
-from tocsin.services.jobs.indirect_changes import IndirectChanges, require_reach
+from tocsin.services.jobs.indirect_changes import (
+    IndirectChanges,
+    IndirectChangeStore,
+    require_reach,
+)
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
 from tocsin.services.jobs.stream import JobStream
 from tocsin.services.pools.service import load_pool_names, require_pool
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import (
-    AuditStore,
-    BackfillReader,
     CancellationStore,
-    ChildReader,
-    DocumentStore,
     JobAlertStore,
     JobQuery,
-    JobStore,
     JobView,
-    MonitorDefinitionStore,
     NodeReader,
     Page,
     RunnerDeletionStore,
@@ -89,14 +87,9 @@ Decider: TypeAlias = Callable[[JobView, Millis], Awaitable[JobChange | None]]
 
 
 class _Store(
-    AuditStore,
-    BackfillReader,
     CancellationStore,
-    ChildReader,
-    DocumentStore,
+    IndirectChangeStore,
     JobAlertStore,
-    JobStore,
-    MonitorDefinitionStore,
     NodeReader,
     RunnerDeletionStore,
     RunnerReader,

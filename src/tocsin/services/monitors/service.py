@@ -34,18 +34,12 @@ from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard, require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.jobs.dependencies import ParentFinder
-from tocsin.services.jobs.indirect_changes import IndirectChanges
+from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
 from tocsin.services.monitors.source_fields import add_source_fields, require_source_fields
 from tocsin.store.port import (
-    AuditStore,
-    BackfillReader,
-    ChildReader,
-    DocumentStore,
-    JobStore,
     KeyReader,
-    MonitorDefinitionStore,
     NodeReader,
     Page,
 )
@@ -54,17 +48,7 @@ from tocsin.store.port.monitors import HealthCount, MonitorEdit, MonitorQuery, M
 Decision: TypeAlias = Callable[[MonitorWithState, Millis], tuple[Monitor, MonitorUpdate] | None]
 
 
-class _Store(
-    AuditStore,
-    BackfillReader,
-    ChildReader,
-    DocumentStore,
-    JobStore,
-    KeyReader,
-    MonitorDefinitionStore,
-    NodeReader,
-    Protocol,
-): ...
+class _Store(IndirectChangeStore, KeyReader, NodeReader, Protocol): ...
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

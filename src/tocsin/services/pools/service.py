@@ -104,9 +104,9 @@ class PoolService(DocumentService[_Store]):
 
     @override
     async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:
-        if {**before.data, "description": ""} != {**after.data, "description": ""}:
-            await IndirectChanges.of(self).review_pool(after.name)
-        return ()
+        if {**before.data, "description": ""} == {**after.data, "description": ""}:
+            return ()
+        return await IndirectChanges.of(self).review_pool(after.name)
 
     @override
     async def _after_save(self) -> None:

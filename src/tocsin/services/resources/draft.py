@@ -10,6 +10,7 @@ from typing import NoReturn, Protocol
 
 from typing_extensions import override
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
 from tocsin.domain.executions.model import Execution
@@ -143,8 +144,11 @@ class DraftStore:
     async def _reject_write(self, *_args: object, **_options: object) -> NoReturn:
         raise NotImplementedError("a draft does not imitate this write; add it to DraftStore")
 
-    add_audit = add_delivery = cancel_executions = create_jobs = _reject_write
+    add_delivery = cancel_executions = create_jobs = _reject_write
     delete_runner = purge_pool = rewind = set_job_aside = _reject_write
+
+    async def add_audit(self, audit: Sequence[AuditEntry]) -> None:
+        """Drop audit entries, which a draft does not keep."""
 
     async def nodes(self) -> Sequence[Node]:
         """List the nodes, which are read once."""

@@ -68,6 +68,8 @@ class Inheritance(NamedTuple):
     parent_id: str
     key: PeriodKey
     origin: str
+    monitor: Monitor | None = None
+    """The parent, if a report has brought the success."""
 
 
 @dataclass(slots=True)

@@ -7,6 +7,7 @@ from sqlalchemy import Connection, bindparam, select
 from typing_extensions import override
 
 from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_error
+from tocsin.domain.dependencies.reports import audit_report
 from tocsin.domain.dependencies.waits import run_after
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
@@ -15,6 +16,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.repeats import find_covering_run
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore
+from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import engine_transaction, read_transaction
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies.parent_links import (
@@ -178,8 +180,8 @@ class SqlDependencies(SqlJobs, DependencyStore):
 def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) -> None:
     """Give each job that follows a parent without a schedule a run for that parent's success."""
     conn, now, followers = tx.conn, work.now, {}
-    runs = []
-    for parent_id, key, origin in work.inherited:
+    runs, reported = [], {}
+    for parent_id, key, origin, monitor in work.inherited:
         if parent_id not in followers:
             followers[parent_id] = links.load_jobs(
                 conn.scalars(_FOLLOWERS, {"of": parent_id}).all()
@@ -191,6 +193,8 @@ def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) 
             ):
                 continue
             run = run_after(job, key, origin, now)
+            if monitor is not None:
+                reported[run.id] = monitor, key
             runs.append(
                 close_execution(run, State.SKIPPED, Reason.PAUSED, now) if job.is_paused else run
             )
@@ -200,3 +204,11 @@ def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) 
         work.new_runs += [run for run in runs if run.live and run.id not in existed]
         if skipped := [run for run in runs if not run.live and run.id not in existed]:
             record_outcomes(tx, skipped)
+        started = {
+            (monitor.id, key): monitor
+            for run_id, (monitor, key) in reported.items()
+            if run_id not in existed
+        }
+        for (_, key), monitor in started.items():
+            entries = audit_report(monitor, key, links.load_followers(monitor.id), now)
+            write_audit(conn, tx.statements, entries)

@@ -117,7 +117,7 @@ def note_report(
     work.results += results
     if monitor.spec.schedule is None:
         periods = (PeriodKey(result.period) for result in results if result.succeeded)
-        work.inherited += (Inheritance(monitor.id, key, monitor.id) for key in periods)
+        work.inherited += (Inheritance(monitor.id, key, monitor.id, monitor) for key in periods)
     if before.health is Health.PAUSED:
         work.edited.setdefault(monitor.id, monitor)
 
