@@ -16,6 +16,7 @@ from tocsin.services.common.scope import CallerScope
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.credentials.service import CredentialService
 from tocsin.services.jobs.definitions import JobDefaults
+from tocsin.services.jobs.hidden_parents import HiddenParents
 from tocsin.services.jobs.namespace_limits import LimitService
 from tocsin.services.jobs.service import JobService
 from tocsin.services.monitors.service import MonitorService
@@ -35,6 +36,7 @@ class ResourceServices:
     """The services that save and delete resources, and so also work on a draft."""
 
     jobs: JobService
+    hidden_parents: HiddenParents
     monitors: MonitorService
     secrets: SecretService
     credentials: CredentialService
@@ -113,6 +115,7 @@ class ResourceFactory:
         )
         return ResourceServices(
             jobs=jobs,
+            hidden_parents=HiddenParents(store),
             monitors=MonitorService(
                 store=store,
                 now=now,

@@ -9,7 +9,10 @@ from tests.api.access.chains import API, DAYS, ETL, LOAD, LOG, OFTEN, PROGRAM, c
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.operations import Operations
 from tests.api.routes import ROUTES
+from tests.api.runners.schedules import NIGHTLY
 from tests.support.scale import sampled
+from tocsin.domain.instant import format_instant
+from tocsin.services.jobs.schemas import READ_ONLY
 
 __all__ = ["chains"]
 
@@ -47,7 +50,7 @@ KEYS = {
 ENDLESS = ("get", f"{API}/events")
 
 
-async def list_requests(chains, *, reading):
+async def list_requests(chains, *, reading, **about):
     """Yield the method, URL and body of requests to all routes, about the resources of chains."""
     api = chains.api
     operations = Operations(api, await api.get("/api/openapi.json"))
@@ -65,7 +68,7 @@ async def list_requests(chains, *, reading):
         "runners": ["db-1"],
         "executions": [chains.failed_run.id],
         "incidents": [incident["id"] for incident in (await api.get(f"{API}/incidents"))["items"]],
-    }
+    } | about
     # What ends a resource goes last.
     for method, path in sorted(
         routes, key=lambda r: (r[0] == "delete", "/cancel" in r[1], r[1], r)
@@ -139,6 +142,74 @@ async def test_no_route_names_a_hidden_job(chains):
         if "hidden-" in (await chains.api.client.request(method, url)).text:
             named.add(url)
     assert {f"{JOBS}/load/backfills", f"{JOBS}/load/periods:grid", f"{API}/incidents"} <= named
+
+
+async def test_no_route_names_a_hidden_parent(chains):
+    api, parents = chains.api, ["hidden-source", {"monitor": "hidden-feed"}, "extract"]
+    await chains.put("jobs/extract", NIGHTLY | ETL | LOG)
+    await chains.put("jobs/hidden-source", NIGHTLY | LOG)
+    await chains.put("monitors/hidden-feed", NIGHTLY)
+    await chains.put("jobs/mine", {"after": parents, "wait": "2h", **ETL, **LOG})
+    await chains.put("jobs/other", {"after": parents[1::-1], "wait": "9h", **ETL, **LOG})
+    backfill = {"from": format_instant(api.clock.now), "downstream": True}
+    for step in range(6):
+        api.clock.now += 5 * 3_600_000
+        await api.store.record_availability(api.clock.now, gap=2**50)
+        await api.run(ok=False)
+        await chains.run_everything()
+        if step == 5:
+            await api.ask("POST", f"{JOBS}/extract/backfills", status=202, json=backfill)
+            for _ in range(3):
+                api.clock.now += 60_000
+                await chains.run_everything()
+        await api.store.reconcile_alerts(api.clock.now, full=True)
+    runs = (await api.get(f"{JOBS}/mine/executions"))["items"]
+    about = {"jobs": ["mine", "other"], "executions": [run["id"] for run in runs]}
+    client, named = await chains.server.of(role="admin", tags=["etl"]), set()
+    async for method, url, _ in list_requests(chains, reading=True, **about):
+        assert "hidden-" not in (await client.request(method, url)).text, url
+        if "hidden-source" in (await api.client.request(method, url)).text:
+            named.add(url.removeprefix(API))
+    for path in ("", "/status", "/dependencies", "/executions", "/periods", "/backfills"):
+        assert f"/jobs/mine{path}" in named
+    assert {"/jobs", "/export", "/incidents", f"/executions/{runs[-1]['id']}"} <= named
+
+    file = {"resources": {"jobs": [{"name": "mine", **ETL, **LOG}]}}
+    planned = await client.post(f"{API}/plan", json=file)
+    assert ('"field":"after"' in planned.text, "hidden-" in planned.text) == (True, False)
+    async for method, url, body in list_requests(chains, reading=False, **about):
+        is_edit = method in {"put", "patch"}
+        if "/mine" in url or "/other" in url or "/executions" in url or "/incidents" in url:
+            response = await client.request(method, url, json={} if is_edit else body)
+            assert "hidden-" not in f"{response.headers} {response.text}", (method, url)
+
+
+async def test_a_job_that_is_read_and_written_back_keeps_its_hidden_parents(chains):
+    api, path = chains.api, f"{JOBS}/mine"
+    await chains.put("monitors/hidden-feed", NIGHTLY)
+    parents = ["hidden-with-schedule", {"monitor": "hidden-feed", "on": "succeeded"}, "load"]
+    description = "It waits for hidden-with-schedule."
+    await chains.put("jobs/mine", {"after": parents, "description": description, **ETL, **LOG})
+    editor = await chains.server.of(role="editor", tags=["etl"])
+    read = (await editor.get(path)).json()
+    hidden_id = (await api.get(f"{JOBS}/hidden-with-schedule"))["id"]
+    assert (read["after"][0], read["after"][2]) == (hidden_id, "load")
+    assert read["schedule"]["description"].startswith("After a hidden parent: ")
+
+    fields = {name: value for name, value in read.items() if name not in READ_ONLY}
+    assert (await editor.put(path, json=fields | {"wait": "1h"})).is_success
+    assert (await editor.patch(path, json={"after": read["after"], "wait": "2h"})).is_success
+    exported = (await editor.get(f"{API}/export")).json()["resources"]
+    plan = (await editor.post(f"{API}/plan", json={"resources": exported})).json()
+    assert not plan["changes"]
+    assert not any("error" in step for step in plan["steps"])
+    stored = await api.get(path)
+    assert (stored["after"], stored["wait"], stored["description"]) == (parents, "2h", description)
+
+    twice = {"after": [hidden_id, "hidden-with-schedule"]}
+    assert await api.problems("PATCH", path, json=twice) == [("after.1", "duplicate")]
+    copied = await editor.put(f"{JOBS}/copy", json={"after": [hidden_id], **ETL, **LOG})
+    assert (copied.status_code, "hidden-" in copied.text) == (422, False)
 
 
 async def test_every_route_audits_each_job_that_it_changes(chains):

@@ -58,8 +58,7 @@ async def test_a_hidden_job_is_neither_in_the_grid_nor_repaired(gate, tag, hidde
     _, grid, *repairs = await request_all(client, "purge")
     assert {row["name"] for row in grid.json()["rows"]} == TAGS.keys() - {hidden}
     assert (await gate.api.get(f"{JOBS}/{hidden}"))["id"] not in grid.text
-    if hidden == "mail":  # A job's definition names its parents, but not its children.
-        assert hidden not in grid.text
+    assert hidden not in grid.text
     assert [(response.status_code, hidden in response.text) for response in repairs] == [
         (403, False)
     ] * 2

@@ -24,6 +24,7 @@ from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.paging import DEFAULT_LIMIT, id_cursor, read_id_cursor
 from tocsin.api.http.parameters import CursorText, Limit
 from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.incident import Severity
 from tocsin.services.alerts.incident_retries import IncidentRetriesIn
@@ -67,7 +68,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         histories = await scoped(request).subject_histories(incident)
         rendered = incident_json(incident, active[incident.state.id], histories)
         rendered["unfinished_retries"] = await scoped(request).count_unfinished_retries(incident)
-        return json_response(rendered)
+        return await concealed_response(context, request, rendered)
 
     @app.get(
         "/api/v1/alerting",
@@ -80,7 +81,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         sees_all = get_caller(request).sees_all_namespaces
         problems = await scoped(request).list_problems(of_installation=sees_all)
         silenced = await silences(request).count()
-        return json_response(alerting_json(status, silenced, problems, sees_all=sees_all))
+        return await concealed_response(
+            context, request, alerting_json(status, silenced, problems, sees_all=sees_all)
+        )
 
     @app.get(
         PREFIX,
@@ -99,7 +102,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         page, last = found.items, found.next_id
         active = await silences(request).list_for_incidents(page)
         items = (incident_json(one, active[one.state.id]) for one in page)
-        return json_response(items_json(items, id_cursor(last, "incidents")))
+        return await concealed_response(
+            context, request, items_json(items, id_cursor(last, "incidents"))
+        )
 
     @app.get(
         f"{PREFIX}/{{ref}}",

@@ -20,6 +20,7 @@ from tocsin.api.http.openapi import IDEMPOTENCY_KEY, REPLAYED, request_docs, res
 from tocsin.api.http.parameters import JobRef
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import warn
+from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.domain.periods.warnings import warn_of_uncertain
@@ -48,7 +49,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         data = await read_json(request, context.body_limits.body)
         started = await scoped(request).start(ref, data, key=request.headers.get("idempotency-key"))
         warn(request, *warn_of_uncertain(started.uncertain))
-        return json_response(backfill_json(started.view), 202, replay_headers(started.replayed))
+        return await concealed_response(
+            context, request, backfill_json(started.view), 202, replay_headers(started.replayed)
+        )
 
     @app.post(
         f"{_PATH}:preview",
@@ -69,7 +72,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def list_backfills(ref: JobRef, request: Request) -> Response:
         found = await scoped(request).list_newest(ref)
-        return json_response(items_json(map(backfill_json, found), None))
+        return await concealed_response(
+            context, request, items_json(map(backfill_json, found), None)
+        )
 
     @app.post(
         f"{_PATH}:cancel",
@@ -82,7 +87,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.CANCEL)
     async def cancel_backfill(ref: JobRef, request: Request) -> Response:
         service = scoped(request).with_note(await read_note(request))
-        return json_response(backfill_json(await service.cancel(ref)))
+        return await concealed_response(context, request, backfill_json(await service.cancel(ref)))
 
     @app.post(
         _REPAIRS,
@@ -99,7 +104,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         started = await scoped(request).repair(
             ref, data, key=request.headers.get("idempotency-key")
         )
-        return json_response(repair_json(started), 202, replay_headers(started.replayed))
+        return await concealed_response(
+            context, request, repair_json(started), 202, replay_headers(started.replayed)
+        )
 
     @app.post(
         f"{_REPAIRS}:preview",
@@ -110,4 +117,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def preview_repair(ref: JobRef, request: Request) -> Response:
         data = await read_optional_json(request, context.body_limits.body)
-        return json_response(repair_json(await scoped(request).preview_repair(ref, data)))
+        return await concealed_response(
+            context, request, repair_json(await scoped(request).preview_repair(ref, data))
+        )

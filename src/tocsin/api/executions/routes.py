@@ -28,6 +28,7 @@ from tocsin.api.http.parameters import (
 from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import warn
 from tocsin.api.jobs.examples import TRIGGER
+from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import job_status_json
 from tocsin.api.jobs.schemas import JobStatusOut
 from tocsin.api.pools.render import pool_wait_json
@@ -82,7 +83,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         next_cursor = encode_cursor(page.next, order)
         described = await service.describe(page.items)
         items = (execution_json(one, described.get(one.id)) for one in page.items)
-        return json_response(items_json(items, next_cursor))
+        return await concealed_response(context, request, items_json(items, next_cursor))
 
     @app.post(
         f"{_JOB}/trigger",
@@ -99,7 +100,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         key = request.headers.get("idempotency-key")
         requested = await scoped(request).trigger(ref, data, key=key)
         warn(request, *requested.warnings)
-        return _accepted_response(requested)
+        return await _accepted_response(context, request, requested)
 
     @app.get(
         f"{_JOB}/status",
@@ -109,7 +110,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.READ)
     async def get_job_status(ref: JobRef, request: Request) -> Response:
-        return json_response(job_status_json(await scoped(request).get_job_state(ref)))
+        return await concealed_response(
+            context, request, job_status_json(await scoped(request).get_job_state(ref))
+        )
 
     @app.get(
         f"{_JOB}/executions",
@@ -185,7 +188,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             rendered["open_attempt"] = open_attempt_json(attempt)
         if (wait := await service.pool_wait(execution)) is not None:
             rendered["pool_wait"] = pool_wait_json(wait)
-        return json_response(rendered)
+        return await concealed_response(context, request, rendered)
 
     @app.get(
         f"{PREFIX}/{{ref}}/output",
@@ -213,7 +216,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ref: ExecutionRef, request: Request, force: _Force = False
     ) -> Response:
         service = scoped(request).with_note(await read_note(request))
-        return json_response(execution_json(await service.cancel(ref, force=force)))
+        return await concealed_response(
+            context, request, execution_json(await service.cancel(ref, force=force))
+        )
 
     @app.post(
         f"{PREFIX}/{{ref}}/retry",
@@ -230,7 +235,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def retry_execution(ref: ExecutionRef, request: Request) -> Response:
         key = request.headers.get("idempotency-key")
         retries = context.services.retries.with_scope(get_caller_scope(request))
-        return _accepted_response(*await retries.retry_execution(ref, key=key))
+        return await _accepted_response(
+            context, request, *await retries.retry_execution(ref, key=key)
+        )
 
 
 def _read_states(names: Sequence[str]) -> tuple[tuple[State, ...], bool | None]:
@@ -248,13 +255,18 @@ def retries_response(request: Request, result: BulkRetryResult) -> Response:
     return json_response(asdict(result))
 
 
-def _accepted_response(
-    requested: RequestedExecution, counts: BulkRetryResult | None = None
+async def _accepted_response(
+    context: ApiContext,
+    request: Request,
+    requested: RequestedExecution,
+    counts: BulkRetryResult | None = None,
 ) -> Response:
     rendered = execution_json(requested.execution)
     if counts is not None:
         rendered["retries"] = cast("RetriesOut", asdict(counts))
-    return json_response(
+    return await concealed_response(
+        context,
+        request,
         rendered,
         202,
         {"Location": f"{PREFIX}/{rendered['id']}", **replay_headers(requested.replayed)},

@@ -11,7 +11,7 @@ from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.parameters import JobRef
-from tocsin.api.http.responses import json_response
+from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -70,7 +70,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             ],
             "more_children": found.more_children,
         }
-        return json_response(body)
+        return await concealed_response(context, request, body)
 
 
 def _parent_json(entry: Parent, parent: Job | Monitor | None) -> ParentOut:

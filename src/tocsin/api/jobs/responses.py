@@ -3,10 +3,14 @@
 from collections.abc import Mapping
 
 import orjson
+from starlette.requests import Request
 from starlette.responses import Response
 
+from tocsin.api.auth.authenticator import get_caller_scope
+from tocsin.api.context import ApiContext
 from tocsin.api.http.conditional_requests import etag
 from tocsin.api.http.responses import JSON, replay_headers
+from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import job_json
 from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
@@ -16,7 +20,9 @@ BATCH_SLICE = 20
 """Jobs serialized at once. So few stay in the CPU's cache."""
 
 
-def job_response(
+async def job_response(
+    context: ApiContext,
+    request: Request,
     view: JobView,
     status: int = 200,
     headers: Mapping[str, str] | None = None,
@@ -25,12 +31,16 @@ def job_response(
 ) -> Response:
     """Build a job response with its ETag."""
     body = job_json(view) if warning is None else {**job_json(view), "warning": warning}
-    return Response(orjson.dumps(body), status, {"ETag": etag(view.job), **(headers or {})}, JSON)
+    headers = {"ETag": etag(view.job), **(headers or {})}
+    return await concealed_response(context, request, body, status, headers)
 
 
-async def batch_response(saved: SavedBatch, status: int) -> Response:
+async def batch_response(
+    context: ApiContext, request: Request, saved: SavedBatch, status: int
+) -> Response:
     """Build the response for a batch of jobs, yielding to the event loop while serializing."""
     again = saved.replayed
+    hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
     count = len(saved.fresh) if again is None else len(again)
     parts: list[bytes] = [b'{"items":[']
     async for start in cooperatively(range(0, count, BATCH_SLICE)):
@@ -39,6 +49,7 @@ async def batch_response(saved: SavedBatch, status: int) -> Response:
                 job_json(new.view, new.encoded) for new in saved.fresh[start : start + BATCH_SLICE]
             ]
         else:
-            jobs = [job_json(view) for view in again[start : start + BATCH_SLICE]]
+            views = again[start : start + BATCH_SLICE]  # They may have other parents by now.
+            jobs = await hidden.conceal(list(map(job_json, views)))
         parts += (b"," * (start > 0), orjson.dumps(jobs)[1:-1])
     return Response(b"".join((*parts, b"]}")), status, replay_headers(again is not None), JSON)

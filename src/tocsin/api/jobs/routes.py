@@ -25,10 +25,11 @@ from tocsin.api.http.openapi import (
 )
 from tocsin.api.http.paging import encode_cursor, read_job_cursor
 from tocsin.api.http.parameters import JobFilterQuery, JobRef
-from tocsin.api.http.responses import items_json, json_response, replay_headers
+from tocsin.api.http.responses import items_json, replay_headers
 from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.http.workers import read_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
+from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.render import job_json
 from tocsin.api.jobs.responses import batch_response, job_response
@@ -67,7 +68,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         warn(request, *view.warnings)
         warnings = await scoped(request).find_warnings([view.job])
-        return job_response(view, status, headers, warning=warnings.get(view.job.id))
+        return await job_response(
+            context, request, view, status, headers, warning=warnings.get(view.job.id)
+        )
 
     @app.post(
         PREFIX,
@@ -134,7 +137,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
         saved = await scoped(request).create_batch(data, key=key)
         data.clear()  # A large batch need not be in memory while its response is built.
-        return await batch_response(saved, 201)
+        return await batch_response(context, request, saved, 201)
 
     @app.get(
         PREFIX,
@@ -162,7 +165,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             )
         )
         next_cursor = encode_cursor(page.next, parameters.sort)
-        return json_response(items_json(map(job_json, page.items), next_cursor))
+        return await concealed_response(
+            context, request, items_json(map(job_json, page.items), next_cursor)
+        )
 
     @app.get(
         f"{PREFIX}/{{ref}}",
@@ -242,7 +247,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         jobs = scoped(request).with_note(select_note(request, fields))
         view = await jobs.pause(ref, until=until, match=parse_if_match(request))
         warn(request, *view.warnings)
-        return job_response(view)
+        return await job_response(context, request, view)
 
     @app.post(
         f"{PREFIX}/{{ref}}/resume",
@@ -252,7 +257,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.RESUME)
     async def resume_job(ref: JobRef, request: Request) -> Response:
-        return job_response(await scoped(request).resume(ref, match=parse_if_match(request)))
+        return await job_response(
+            context, request, await scoped(request).resume(ref, match=parse_if_match(request))
+        )
 
     @app.post(
         f"{PREFIX}/{{ref}}/skip",
@@ -267,7 +274,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         jobs = scoped(request).with_note(await read_note(request))
         view = await jobs.skip(ref, match=parse_if_match(request))
         warn(request, *view.warnings)
-        return job_response(view)
+        return await job_response(context, request, view)
 
     @app.post(
         f"{PREFIX}/{{ref}}/unskip",
@@ -277,7 +284,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.RESUME)
     async def unskip_job_run(ref: JobRef, request: Request) -> Response:
-        return job_response(await scoped(request).unskip(ref, match=parse_if_match(request)))
+        return await job_response(
+            context, request, await scoped(request).unskip(ref, match=parse_if_match(request))
+        )
 
     @app.post(
         f"{PREFIX}/{{ref}}/cancel",
@@ -288,7 +297,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.CANCEL)
     async def cancel_job(ref: JobRef, request: Request) -> Response:
         jobs = scoped(request).with_note(await read_note(request))
-        return job_response(await jobs.cancel(ref, match=parse_if_match(request)))
+        return await job_response(
+            context, request, await jobs.cancel(ref, match=parse_if_match(request))
+        )
 
 
 def _read_pause_end(request: Request, text: str | None, now: Millis) -> Millis | None:

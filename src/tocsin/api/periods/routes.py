@@ -10,7 +10,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.openapi import response_docs
 from tocsin.api.http.paging import period_cursor, read_period_cursor
 from tocsin.api.http.parameters import JobRef
-from tocsin.api.http.responses import json_response
+from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.periods.schemas import (
     GridOut,
     GridQuery,
@@ -50,7 +50,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             "next_cursor": period_cursor(page.next),
             "timezone": job.spec.schedule.timezone,
         }
-        return json_response(listed)
+        return await concealed_response(context, request, listed)
 
     @app.get(
         f"{_PATH}:grid",
@@ -63,4 +63,4 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         before = read_period_cursor(parameters.cursor)
         grid = await scoped(request).grid(ref, before=before, limit=parameters.limit)
-        return json_response(grid_json(grid, period_cursor(grid.next)))
+        return await concealed_response(context, request, grid_json(grid, period_cursor(grid.next)))

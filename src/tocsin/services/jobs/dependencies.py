@@ -8,6 +8,8 @@ from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
 from typing import Any, Protocol
 
+from msgspec.structs import replace
+
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
     MAX_NAMED,
@@ -158,12 +160,16 @@ class ParentFinder:
         parents of its ``previous`` version even if the caller cannot see them.
         """
         kept = () if previous is None else previous.spec.after
-        parents = []
+        parents: list[Job | Monitor] = []
         for position, entry in enumerate(spec.after):
             parent = await self._find(entry)
-            if parent is None or not (entry in kept or self._can_see(parent)):
+            is_kept = parent is not None and replace(entry, name=parent.name) in kept
+            if parent is None or not (is_kept or self._can_see(parent)):
                 raise unknown_parent_error(position, entry)
-            if entry.standby and entry not in kept and parent.spec.schedule is None:
+            if any(parent.id == earlier.id for earlier in parents):  # By its name and its id.
+                message = f"{entry.name} is given twice"
+                raise InvalidInput.of(f"after.{position}", message, "duplicate")
+            if entry.standby and not is_kept and parent.spec.schedule is None:
                 message = f"the monitor {entry.name} has no schedule, so it misses no run; add one"
                 raise InvalidInput.of(f"after.{position}.on", message, "conflict")
             parents.append(parent)

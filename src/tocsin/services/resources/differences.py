@@ -6,22 +6,23 @@ from typing import Any
 import orjson
 
 from tocsin.domain.jobs.model import same_json
+from tocsin.domain.resources.kinds import JOB
 from tocsin.domain.secrets import credential_patterns, redaction
+from tocsin.services.jobs.hidden_parents import HiddenParents
 from tocsin.services.resources.steps import Difference, Handler
 
 MAX_VALUE = 200
 """Bytes of a value that a plan shows."""
 
 
-def find_differences(handler: Handler[Any], before: Any, after: Any) -> list[Difference]:
+async def find_differences(
+    handler: Handler[Any], before: Any, after: Any, hidden: HiddenParents
+) -> list[Difference]:
     """Compare two stored resources. The values are taken from their masked forms only."""
-    return list(
-        _compare(
-            "",
-            (handler.compared(before), handler.compared(after)),
-            (handler.masked(before), handler.masked(after)),
-        )
-    )
+    old, new = handler.masked(before), handler.masked(after)
+    if handler.kind == JOB:
+        old, new = await hidden.conceal([old, new])
+    return list(_compare("", (handler.compared(before), handler.compared(after)), (old, new)))
 
 
 def _compare(path: str, values: tuple[Any, Any], shown: tuple[Any, Any]) -> Iterator[Difference]:

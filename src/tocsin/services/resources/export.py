@@ -11,6 +11,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.resources.kinds import JOB, SECRET, plural
 from tocsin.services.common.scope import CallerScope
+from tocsin.services.jobs.hidden_parents import HiddenParents
 from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.ownership import Ownership
@@ -63,6 +64,9 @@ async def export_resources(
                 one.name for one in handler.references(resource.stored) if one.kind == SECRET
             )
     await _detach_children(handlers[JOB], children, ended)
+    if children:
+        jobs, hidden = export.resources[plural(JOB)], services.hidden_parents.with_scope(scope)
+        jobs[:] = await hidden.conceal(jobs)
     exported = {one["name"] for one in export.resources.get(plural(SECRET), ())}
     export.secrets = sorted(secrets - exported)
     export.owners = sorted(filter(None, owners))
@@ -105,7 +109,9 @@ def _detach(job: Job, lost: Sequence[Parent]) -> Job:
     return replace(job, spec=spec, status=JobStatus.PAUSED)
 
 
-async def keep_ended_parents(steps: Sequence[Step[Any]], handlers: Handlers, now: Millis) -> None:
+async def keep_ended_parents(
+    steps: Sequence[Step[Any]], handlers: Handlers, hidden: HiddenParents, now: Millis
+) -> None:
     """Undo an export's removal of ended parents, for the jobs that exist.
 
     ``status`` does not pause such a job, so it would start to run without waiting.
@@ -124,7 +130,9 @@ async def keep_ended_parents(steps: Sequence[Step[Any]], handlers: Handlers, now
             if entry not in wanted and await _has_ended(handlers[parent.kind], parent.name, now)
         ]
         exported = _define(handlers[JOB], job.name, _detach(job, lost))
-        if wanted != exported.get("after", []):
+        if all(
+            wanted != form.get("after", []) for form in (exported, await hidden.conceal(exported))
+        ):
             continue
         step.definition["after"] = stored["after"]
         for name in ("wait", "schedule"):

@@ -45,6 +45,7 @@ class Planner:
         self._request = request
         self._now = workspace.now()
         self._handlers = make_handlers(self._services, scope)
+        self._hidden = self._services.hidden_parents.with_scope(self._scope)
         self._owner = request.get("owner")
         for option in ("prune", "take_over"):
             if request.get(option) and self._owner is None:
@@ -90,7 +91,7 @@ class Planner:
         Some refusals are known only after a step was drafted, and later steps may depend on it.
         """
         wanted = await self._read_steps()
-        await keep_ended_parents(wanted, self._handlers, self._now)
+        await keep_ended_parents(wanted, self._handlers, self._hidden, self._now)
         await ownership.refuse_renamed(self._handlers, wanted)
         obsolete = await ownership.find_obsolete(self._handlers, wanted)
         if self._request.get("prune"):
@@ -157,7 +158,7 @@ class Planner:
         refusals: dict[Step[Any], TocsinError] = {}
         take_over = self._request.get("take_over", False)
         for step in steps:
-            self._describe(step)
+            await self._describe(step)
             if error := ownership.check(step, take_over=take_over):
                 refusals[step] = error
         if not take_over:
@@ -170,7 +171,7 @@ class Planner:
             }
         return refusals
 
-    def _describe(self, step: Step[Any]) -> None:
+    async def _describe(self, step: Step[Any]) -> None:
         if step.error:
             step.action = StepAction.REFUSE
             return
@@ -180,7 +181,9 @@ class Planner:
         elif step.before is None:
             step.action = StepAction.CREATE
         elif step.after.version != step.before.version:
-            step.differences = find_differences(handler, step.before.stored, step.after.stored)
+            step.differences = await find_differences(
+                handler, step.before.stored, step.after.stored, self._hidden
+            )
             # Otherwise a viewer could test guesses of a credential.
             if step.differences or self._scope.grant.allows(Action.DEFINE):
                 step.action = StepAction.UPDATE
