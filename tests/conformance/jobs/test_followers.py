@@ -1,8 +1,12 @@
 """The search for the jobs that an edit of a parent reaches."""
 
+from msgspec.structs import replace
+
 from tests.support.build import job
 from tests.support.drive import add
 from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.kinds import OnDemand
 
 
 def child(name, *parents, inherits=True):
@@ -30,3 +34,22 @@ async def test_followers_are_the_children_and_the_jobs_that_inherit_through_them
     assert found == {"heir": (root.id, 0), "scheduled": (root.id, 0), "join": (root.id, 1)}
     assert (last.job.name, last.parent_id) == ("grandchild", job("heir").id)
     assert await store.list_followers(last.job) == []
+
+
+async def test_the_followers_that_a_success_starts_are_found_without_the_others(store):
+    def unscheduled(name, *parents):
+        made = child(name, *parents, inherits=bool(parents))
+        return replace(made, spec=replace(made.spec, schedule=Schedule(kind=OnDemand())))
+
+    root = unscheduled("root")
+    await add(
+        store,
+        root,
+        unscheduled("other"),
+        unscheduled("heir", "root"),
+        unscheduled("grandchild", "heir"),
+        unscheduled("join", "other", "root"),
+        child("scheduled", "root", inherits=False),
+    )
+    found = await store.list_followers(root, unscheduled=True)
+    assert [follower.job.name for follower in found] == ["heir", "grandchild"]

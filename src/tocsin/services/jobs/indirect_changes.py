@@ -105,8 +105,8 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         """Review a requested run, whose success starts the followers of an unscheduled job."""
         if not job.spec.schedule.is_on_demand:
             return []
-        started = trace_success(job, await self._store.list_followers(job))
-        return self.review_action("job.trigger", started, job)
+        followers = await self._store.list_followers(job, unscheduled=True)
+        return self.review_action("job.trigger", trace_success(job, followers), job)
 
     async def review_trigger_source(self, action: str, job: Job) -> list[AuditEntry]:
         """Review a new trigger URL or first parent, which will also start a job's followers."""

@@ -235,7 +235,9 @@ class DraftStore:
         unchanged = (one for one in stored if one.name not in self._written_jobs)
         return [*unchanged, *self._children.get(key, ())][:limit]
 
-    async def list_followers(self, parent: Job | Monitor) -> Sequence[Follower]:
+    async def list_followers(
+        self, parent: Job | Monitor, *, unscheduled: bool = False
+    ) -> Sequence[Follower]:
         """List the stored followers of a parent, as far as the draft has kept their links."""
         if isinstance(parent, Job) and parent.spec.inherits_schedule:
             old = self._read_jobs[parent.id]
@@ -243,7 +245,8 @@ class DraftStore:
             if same_link and old.name == parent.name:
                 return ()  # They were listed for the edit that it follows, so a chain is read once.
         followers = []
-        for stored, parent_id, position in await self._store.list_followers(parent):
+        links = await self._store.list_followers(parent, unscheduled=unscheduled)
+        for stored, parent_id, position in links:
             job, link = self._jobs.get(stored.name, stored), stored.spec.after[position]
             if job.status is not JobStatus.DELETED and link in job.spec.after:
                 followers.append(Follower(job, parent_id, job.spec.after.index(link)))

@@ -42,10 +42,13 @@ class ChildReader(Protocol):
     async def count_generations_below(self, job_id: str, *, limit: int) -> int:
         """Return the length of the longest chain of a job's descendants, up to ``limit``."""
 
-    async def list_followers(self, parent: Job | Monitor) -> Sequence[Follower]:
+    async def list_followers(
+        self, parent: Job | Monitor, *, unscheduled: bool = False
+    ) -> Sequence[Follower]:
         """List a parent's children, and all jobs that inherit its schedule through them.
 
-        Parents come first. Unreadable jobs are left out.
+        Parents come first. Unreadable jobs are left out. With ``unscheduled``, only jobs without
+        a schedule are read, and only through their first parent.
         """
 
 

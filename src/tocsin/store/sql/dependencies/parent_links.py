@@ -18,6 +18,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import Statements
@@ -42,6 +43,10 @@ _CHILDREN = (
     .limit(bindparam("limit"))
 )
 _LINKS_TO = select(job_parents).where(link.parent_id.in_(_IDS))
+_UNSCHEDULED_LINKS_TO = _LINKS_TO.where(
+    link.position == 0,
+    select(jobs.c.kind).where(jobs.c.id == link.job_id).scalar_subquery() == OnDemand.name,
+)
 _STALE = select(link.job_id).where(text(STALE)).order_by(link.stale_since).limit(bindparam("limit"))
 _UPDATE_CHILDREN = update(job_parents).where(link.parent_id == bindparam("of"))
 _MARK_FRESH = update(job_parents).where(link.job_id.in_(_IDS), text(STALE)).values(stale_since=None)
@@ -119,13 +124,13 @@ class ParentLinks:
             found.setdefault(row.job_id, []).append(parent)
         return found
 
-    def load_followers(self, parent_id: str) -> list[Follower]:
+    def load_followers(self, parent_id: str, *, unscheduled: bool) -> list[Follower]:
         """Implement ``ChildReader.list_followers``."""
         followers: list[Follower] = []
-        level = [parent_id]
+        level, links = [parent_id], _UNSCHEDULED_LINKS_TO if unscheduled else _LINKS_TO
         while level:
             parts = sorted_chunks(level)
-            rows = [row for part in parts for row in self._conn.execute(_LINKS_TO, {"ids": part})]
+            rows = [row for part in parts for row in self._conn.execute(links, {"ids": part})]
             rows = [row for row in rows if row.parent_id == parent_id or row.position == 0]
             children = self.load_jobs(row.job_id for row in rows)
             found = [

@@ -78,8 +78,11 @@ class SqlDependencies(SqlJobs, DependencyStore):
 
     @override
     @read_transaction
-    def list_followers(self, conn: Connection, parent: Job | Monitor) -> Sequence[Follower]:
-        return ParentLinks(conn, self._statements, self._cache).load_followers(parent.id)
+    def list_followers(
+        self, conn: Connection, parent: Job | Monitor, *, unscheduled: bool = False
+    ) -> Sequence[Follower]:
+        links = ParentLinks(conn, self._statements, self._cache)
+        return links.load_followers(parent.id, unscheduled=unscheduled)
 
     @override
     @engine_transaction
@@ -210,5 +213,5 @@ def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) 
             if run_id not in existed
         }
         for (_, key), monitor in started.items():
-            entries = audit_report(monitor, key, links.load_followers(monitor.id), now)
-            write_audit(conn, tx.statements, entries)
+            chain = links.load_followers(monitor.id, unscheduled=True)
+            write_audit(conn, tx.statements, audit_report(monitor, key, chain, now))
