@@ -15,12 +15,11 @@ HEAD = """\
 
 # Configuration
 
-You can give each setting of `tocsin serve` as an environment variable or as an option, which takes
+Each setting of `tocsin serve` is an environment variable, and an option that takes
 precedence. The variable `TOCSIN_MAX_JOBS` is the option `--max-jobs`, and the manual also calls it
 `max_jobs`. `tocsin config show` prints the values in effect and where each comes from.
 
-- Durations are written as `30s`, `1h30m`, `500ms`, `2d`, `PT30S`, or as a number of seconds.
-- Sizes are written as `512KiB`, `16MiB`, `2GiB`, or as a number of bytes.
+- Write [durations](../usage/schedules.md) like `1h30m`, and sizes like `16MiB` or in bytes.
 - A switch is `true` or `false` as a variable, and `--demo` or `--no-demo` as an option.
 - An empty variable counts as unset, except that an empty `TOCSIN_NO_PROXY` is an empty list.
 - A node warns about unknown `TOCSIN_…` variables when it starts.
@@ -57,7 +56,7 @@ def _accepted_values(setting: Setting) -> str:
     if setting.choices:
         return f" Values: {', '.join(f'`{choice}`' for choice in setting.choices)}."
     must_not_be_empty = setting.kind is SettingKind.TEXT and setting.maximum is None
-    if not setting.accepted_values or must_not_be_empty:
+    if setting.accepted_values in {"", "at least 0"} or must_not_be_empty:
         return ""
     return f" Range: {setting.accepted_values}."
 

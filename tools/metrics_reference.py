@@ -25,6 +25,7 @@ HEAD = """\
 `/metrics` serves these and the standard process metrics in the Prometheus format. It needs a key
 for all namespaces, unless `--public-metrics` is set. `--metrics-port 9464` also serves it on a
 separate port, **without a key or TLS**. `deploy/` has alert rules and a Grafana dashboard.
+Names that end in `_total` are counters.
 """
 
 _SUFFIXES = {"counter": "_total", "info": "_info"}
@@ -78,14 +79,15 @@ def _node_families() -> list[Metric]:
 
 
 def _table(families: Iterable[Metric]) -> Iterator[str]:
-    yield "| Metric | Type | Meaning |"
-    yield "|---|---|---|"
+    yield "| Metric | Meaning |"
+    yield "|---|---|"
     for family in sorted(families, key=lambda family: family.name):
         # A family without samples has its label names only in this attribute.
         labels = family._labelnames if hasattr(family, "_labelnames") else family.samples[0].labels
         name = family.name + _SUFFIXES.get(family.type, "")
         name += f"{{{','.join(labels)}}}" if labels else ""
-        yield f"| `{name}` | {family.type} | {family.documentation} |"
+        note = " (histogram)" if family.type == "histogram" else ""
+        yield f"| `{name}` | {family.documentation}{note} |"
 
 
 if __name__ == "__main__":

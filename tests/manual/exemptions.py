@@ -27,7 +27,7 @@ BLOCKS = {
     ("python", r"from tocsin_client import watch|@app\.task"): "run by test_celery.py",
     ("", r"acl "): "run by tests/chaos/test_proxy.py",
     ("text", r" *Tocsin starts the work"): "diagram",
-    ("json", r'\{\s*"type": "(urn:tocsin:problem:|incident\.)'): "output",
+    ("json", r'\{\s*"type": "incident\.'): "output",
     ("text", r'\{"(every|cron)": .*\n\d{4}-'): "computed by test_schedules.py",
     ("sql", r"CREATE ROLE "): "PostgreSQL administration",
     ("sql", r"BEGIN;\nINSERT INTO received "): "for the receiver's database",

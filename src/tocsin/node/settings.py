@@ -99,10 +99,9 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     redis: Annotated[str | None, AfterValidator(checks.validate_redis_url)] = Field(
         None,
-        description="Redis for shared rate limits and events: `redis://:PASSWORD@HOST:6379/0`, or "
-        "`rediss://…` for TLS, or `redis+sentinel://HOST1,HOST2/SERVICE`. "
-        "If unset or unreachable, limits are per node and events go through "
-        "the database.",
+        description="Redis for shared rate limits and events: `redis://:PASSWORD@HOST:6379/0`, "
+        "`rediss://…` for TLS, or `redis+sentinel://HOST1,HOST2/SERVICE`. Without it, limits are "
+        "per node.",
     )
     notify: bool = Field(
         True,
@@ -111,8 +110,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     database_prepare: bool = Field(
         True,
-        description="Use prepared statements on PostgreSQL. Turn off behind a transaction pooler "
-        "that does not support them (PgBouncer before 1.22).",
+        description="Use prepared statements on PostgreSQL. Turn off behind PgBouncer before 1.22.",
     )
     node_name: str = Field(
         default_factory=lambda: platform.node() or "node",
@@ -125,13 +123,12 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         1,
         ge=1,
         le=64,
-        description="Number of supervised processes that share the address, named `<node_name>-1` "
-        "and so on. More than one per CPU core does not help.",
+        description="Processes that share the address, named `<node_name>-1` and so on. Use at "
+        "most one per CPU core.",
     )
     auth: Literal["on", "off"] = Field(
         "on",
-        description="`off` disables authentication. For experiments only; `host` must be a "
-        "loopback address.",
+        description="`off` is for experiments, and needs a loopback `host`.",
     )
     session_lifetime: Duration = Field(
         7 * 86_400_000,
@@ -155,23 +152,20 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     public_url: Annotated[str, AfterValidator(checks.validate_public_url)] = Field(
         "",
-        description="External URL of this server, such as https://tocsin.example.com. Used in "
-        "alert links, ping URLs and report URLs. Without it, a node that listens on all "
-        "interfaces links to its host name.",
+        description="External URL for alert links, ping URLs and report URLs. Without it, a node "
+        "that listens on all interfaces links to its host name.",
     )
     cors_origins: Annotated[str, AfterValidator(checks.validate_origins)] = Field(
         "",
         description="Comma-separated origins (`https://tools.example.com`) that may call the API "
         "with a key.",
     )
-    public_metrics: bool = Field(
-        False, description="Serve `/metrics` without a key. It has no job names."
-    )
+    public_metrics: bool = Field(False, description="Serve `/metrics` without a key.")
     metrics_port: int | None = Field(
         None,
         ge=1,
         le=65535,
-        description="Also serve `/metrics`, and nothing else, on this port, without a key or TLS.",
+        description="Also serve `/metrics` on this port, without a key or TLS.",
     )
     metrics_host: str | None = Field(
         None, description="Address of the metrics port. Defaults to `host`."
@@ -212,8 +206,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     etcd: Annotated[str, AfterValidator(checks.validate_etcd_urls)] = Field(
         "",
-        description="Comma-separated URLs of an external etcd, instead of one member per node. "
-        "Tocsin compacts its history.",
+        description="Comma-separated URLs of an external etcd, whose history Tocsin then compacts.",
     )
     etcd_prefix: str = Field("tocsin", min_length=1, description="Key prefix in etcd.")
     etcd_user: str = Field("", description="User name for the external etcd.")
@@ -225,8 +218,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         2_147_483_648,
         ge=4_194_304,
         le=8_589_934_592,
-        description="Maximum log size in etcd. Above half of it, entries are no longer kept for "
-        "lagging copies.",
+        description="Maximum log size in etcd.",
     )
 
     # --- Running jobs
@@ -247,7 +239,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         20_000,
         ge=1,
         le=1_000_000,
-        description="Maximum runs that a node claims at a time. Others wait in the database.",
+        description="Maximum runs that a node claims at a time.",
     )
     max_in_flight: int = Field(
         1_000,
@@ -259,14 +251,13 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         250,
         ge=1,
         le=100_000,
-        description="Maximum concurrent calls to one origin, so that a hanging target cannot take "
-        "every slot.",
+        description="Maximum concurrent calls to one origin.",
     )
     max_in_flight_per_job: int = Field(
         100,
         ge=1,
         le=100_000,
-        description="Maximum concurrent calls per job. Further runs wait in the database.",
+        description="Maximum concurrent calls per job.",
     )
     lease_ttl: Duration = Field(
         5_000, ge=500, le=300_000, description="How long a node's lease lasts without a renewal."
@@ -310,7 +301,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         ge=0,
         le=60_000,
         description="How long before a run its HTTPS connection may be opened; `0s` turns this "
-        "off. Most are opened in the last second, and no request is sent early.",
+        "off.",
     )
     idle_connection: Duration = Field(
         4_000,
@@ -348,8 +339,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     node_identity: Annotated[str, parsed_by(IdentityGrants)] = Field(
         "",
-        description="Namespaces whose credentials may use the node's own cloud identity, "
-        "comma-separated, such as `aws:billing` or `google:*`. By default none may.",
+        description="Comma-separated namespaces that may use the node's cloud identity, such as "
+        "`aws:billing` or `google:*`.",
     )
 
     # --- Secrets
@@ -385,22 +376,20 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         1_000,
         ge=1_000,
         le=86_400_000,
-        description="Minimum time between a job's runs, checked on saving. Existing jobs keep "
-        "their schedules.",
+        description="Minimum time between a job's runs, checked on saving.",
     )
     max_monitors: int = Field(100_000, ge=0, description="Maximum monitors.")
     max_definition_bytes: Annotated[Bytes, BeforeValidator(percent_of_memory)] = Field(
         4_294_967_296,
         ge=0,
-        description="Maximum total size of job definitions, as JSON. A percentage such as `25%` "
-        "refers to the memory at startup: the machine's, or the cgroup limit if that is lower.",
+        description="Maximum total size of job definitions, as JSON, or a share of the machine's "
+        "or container's memory, such as `25%`.",
     )
     memory_limit: Bytes | None = Field(
         None,
         ge=134_217_728,
-        description="The memory of the node with all its processes. Plans and other heavy requests "
-        "are refused if they would exceed it. By default the machine's, or the cgroup limit if "
-        "that is lower.",
+        description="Memory of the node with all its processes, which heavy requests may not "
+        "exceed. By default the machine's or container's.",
     )
     heavy_request_timeout: Duration = Field(
         300_000,
@@ -413,8 +402,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         2_000,
         ge=2,
         le=50_000,
-        description="Maximum API connections per process; half of that per address, except for "
-        "trusted proxies. Capped at half of the open file limit, to leave room for calls.",
+        description="Maximum API connections per process, and at most half of the open file "
+        "limit. One address, unless it is a trusted proxy, gets half.",
     )
     max_batch: int = Field(10_000, ge=1, le=100_000, description="Maximum jobs per batch.")
 
@@ -427,14 +416,15 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     # --- Clients of other schedulers
     compat: Annotated[str, AfterValidator(checks.validate_dialects)] = Field(
         "",
-        description="Comma-separated schedulers whose clients are served, each at `/compat/NAME`: "
+        description="Comma-separated APIs to serve at `/compat/NAME`: `distributed-scheduler`, "
+        "`job-scheduler`, `scheduled-db`, `task-scheduler`."
         f"{', '.join(f'`{name}`' for name in DIALECTS)}. By default none.",
     )
     compat_key: str | None = Field(
         None,
         repr=False,
-        description="API key applied to these clients' requests, since they send none. Anyone who "
-        "can reach the server gets its permissions. If unset, each request needs a key.",
+        description="API key for these clients' requests. Anyone who can reach the server gets "
+        "its permissions.",
     )
     compat_every: Duration = Field(
         86_400_000,
@@ -447,8 +437,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     compat_strict: bool = Field(
         default=False,
-        description="Follow the original schedulers more closely: `scheduled-db` reports its "
-        "health as `ok`, and `job-scheduler` backs off exponentially and matches both day fields.",
+        description="Follow the original schedulers more closely.",
     )
 
     # --- Alerts
@@ -462,8 +451,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     watchdog_url: Annotated[str, AfterValidator(checks.validate_http_url)] = Field(
         "",
-        description="URL called every minute while this node runs jobs, so that another monitoring "
-        "service notices when Tocsin is down.",
+        description="URL of another monitoring service, called every minute while this node runs "
+        "jobs.",
     )
     outage_alert_after: Duration = Field(
         60_000,
@@ -491,8 +480,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     success_retention: Duration | None = Field(
         None,
         ge=86_400_000,
-        description="A shorter retention for successful executions. Repairs of periods and each "
-        "job's 50 newest executions are exempt.",
+        description="A shorter retention for successful executions.",
     )
     finished_job_retention: Duration | None = Field(
         None,
@@ -508,8 +496,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     audit_retention: Duration = Field(
         400 * 86_400_000,
         ge=86_400_000,
-        description="How long audit entries are kept. A day's entries are deleted together, and "
-        "the deletion is audited.",
+        description="How long audit entries are kept. They are deleted by the day, which is "
+        "audited.",
     )
     retention_interval: Duration = Field(
         60_000, ge=1_000, le=86_400_000, description="How often expired history is deleted."
