@@ -61,8 +61,9 @@ def read_schedule(kind, text):
 
 
 def read_pattern(pattern):
-    if pattern and pattern_problem(pattern) is None:
-        matches(pattern, "aé1_")
+    # Past the caches, or a repeated input would cost nothing, and show the fuzzer no code.
+    if pattern and pattern_problem.__wrapped__(pattern) is None:
+        matches.__wrapped__(pattern, "aé1_")
 
 
 def read_import(options, text):

@@ -96,6 +96,24 @@ async def test_the_dates_that_a_file_goes_through_are_limited(api, rules):
     assert "more than 55,000 dates; give an old rule a later DTSTART" in response.text
 
 
+@pytest.mark.parametrize(
+    "zone", ["W. Europe Standard Time", "Customized Time Zone", "(UTC+01:00) Amsterdam, Berlin"]
+)
+async def test_a_holiday_in_a_zone_that_outlook_defines_keeps_its_days(api, zone):
+    definition = (
+        f"BEGIN:VTIMEZONE\nTZID:{zone}\nBEGIN:STANDARD\nDTSTART:16011028T030000\n"
+        "RRULE:FREQ=YEARLY;BYDAY=-1SU;BYMONTH=10\nTZOFFSETFROM:+0200\nTZOFFSETTO:+0100\n"
+        "END:STANDARD\nEND:VTIMEZONE\n"
+    )
+    event = (
+        f'DTSTART;TZID="{zone}":20241225T000000\nDTEND;TZID="{zone}":20241226T000000\n'
+        f'RRULE:FREQ=YEARLY;UNTIL=20261224T230000Z\nEXDATE;TZID="{zone}":20251225T000000'
+    )
+    body = {"import_text": icalendar(event, start=definition)}
+    response = await api.ask("PUT", OFFICE, status=201, json=body)
+    assert response.json()["closed"] == ["2024-12-25", "2026-12-25"]
+
+
 async def test_the_rules_of_a_time_zone_are_not_evaluated(api):
     zone = (
         "BEGIN:VTIMEZONE\nTZID:Own\nBEGIN:STANDARD\nDTSTART:16010101T000000\nRRULE:FREQ=SECONDLY\n"
