@@ -18,8 +18,9 @@ from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.jobs.creation import BATCH_SLICE
 from tocsin.services.jobs.dependencies import sort_parents_first
 from tocsin.services.jobs.schemas import JobIn
-from tocsin.services.jobs.service import JobService, job_fields
+from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.stream import StreamLine
+from tocsin.services.jobs.writer import job_fields
 from tocsin.store.port import NewJob
 
 CONCURRENCY = 16

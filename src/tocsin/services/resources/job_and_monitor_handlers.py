@@ -29,8 +29,9 @@ from tocsin.services.common.masking import masked_definition
 from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parent_job_names, parents_first
-from tocsin.services.jobs.service import JobService, job_fields
+from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
+from tocsin.services.jobs.writer import job_fields
 from tocsin.services.monitors import schemas as monitor_schemas
 from tocsin.services.monitors.service import MonitorService
 from tocsin.services.monitors.source_fields import user_fields

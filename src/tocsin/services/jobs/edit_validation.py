@@ -1,0 +1,106 @@
+"""Validation of the new definition of an existing job."""
+
+from dataclasses import replace
+from typing import Protocol
+
+from msgspec import structs
+
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.lifecycle import JobDefinition
+from tocsin.domain.jobs.model import Job, JobSpec
+from tocsin.domain.schedule.pinned_runs import keep_pins
+from tocsin.domain.targets.base import Target
+from tocsin.services.alerts.report_channels import require_output_channels
+from tocsin.services.calendars.lookup import with_calendar
+from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.upgrade_guard import require_format
+from tocsin.services.credentials.cache import CredentialCatalog
+from tocsin.services.jobs.definitions import JobDefaults, read_definition
+from tocsin.services.jobs.dependencies import (
+    ParentFinder,
+    require_inherited_interval,
+)
+from tocsin.services.jobs.namespace_limits import LimitCache
+from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
+from tocsin.services.pools.service import load_pool_names, require_pool
+from tocsin.services.secrets.cache import Vault
+from tocsin.store.port import (
+    ChildReader,
+    DocumentStore,
+    JobStore,
+    MonitorDefinitionStore,
+    NodeReader,
+    RunnerReader,
+)
+from tocsin.store.port.documents import DocumentKind
+
+
+class _Store(
+    ChildReader, DocumentStore, JobStore, MonitorDefinitionStore, NodeReader, RunnerReader, Protocol
+): ...
+
+
+class EditValidator(ScopedService):
+    """Checks a new definition against the previous one, the limits and what it refers to."""
+
+    def __init__(
+        self,
+        *,
+        store: _Store,
+        defaults: JobDefaults,
+        namespace_limits: LimitCache,
+        vault: Vault | None,
+    ) -> None:
+        self._store = store
+        self._defaults = defaults
+        self._namespace_limits = namespace_limits
+        self._vault = vault
+
+    async def validate(self, job: Job, data: object, now: Millis) -> JobDefinition:
+        """Return a job's new definition; raises ``InvalidInput`` or ``Conflict``."""
+        await require_maintainer(self._store, self._scope, job)
+        runner = self._scope.runner
+        data, paused = split_paused(data) if runner else (data, job.spec.paused_in_file)
+        definition = read_definition(
+            data,
+            defaults=self._defaults,
+            now=now,
+            previous=job.spec.schedule,
+            previous_target=job.spec.target,
+            own_id=job.id,
+        )
+        schedule = await with_calendar(self._store, job.namespace, definition.spec.schedule, now)
+        definition = replace(definition, spec=structs.replace(definition.spec, schedule=schedule))
+        if definition.spec.after:
+            spec = await ParentFinder(self._store, self._scope).resolve(definition.spec, job)
+            require_inherited_interval(spec, self._defaults.min_interval, job)
+            definition = replace(definition, spec=spec)
+        limits = await self._namespace_limits.get()
+        schedule = keep_pins(job.spec.schedule, definition.spec.schedule)
+        limits.check_schedule(job.namespace, schedule, job.spec.schedule)
+        await require_format(
+            self._store, now, "job", spec_to_json(definition.spec), spec_to_json(job.spec)
+        )
+        await self.check_references(definition.spec, job.spec.target)
+        spec = structs.replace(
+            definition.spec, schedule=schedule, managed_by=runner, paused_in_file=paused
+        )
+        return replace(definition, spec=spec)
+
+    async def check_references(self, spec: JobSpec, previous: Target | None = None) -> None:
+        """Raise ``InvalidInput`` if a job cannot use a resource that it names.
+
+        What its ``previous`` target needed already is not checked again.
+        """
+        namespace = self._scope.namespace
+        if self._vault is not None and spec.target != previous:
+            await self._vault.require_secrets(namespace, spec.target)
+        use = spec.target.credential_use()
+        if use is not None and use != (previous and previous.credential_use()):
+            await CredentialCatalog(self._store).require(namespace, use)
+        if spec.pool is not None:
+            require_pool(spec.pool, await load_pool_names(self._store, namespace))
+        if names := spec.notify_output:
+            channels = await self._store.list_documents(namespace, DocumentKind.CHANNEL)
+            require_output_channels(names, channels)

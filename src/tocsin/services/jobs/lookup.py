@@ -1,0 +1,122 @@
+"""Finding and listing the jobs that a caller can see."""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Protocol, TypeVar
+
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.errors import NotFound
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
+from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
+from tocsin.services.common.scope import AuditedService
+from tocsin.services.jobs.dependencies import (
+    ParentFinder,
+    Relatives,
+    parent_job_names,
+)
+from tocsin.store.port import (
+    AuditStore,
+    ChildReader,
+    JobQuery,
+    JobStore,
+    JobView,
+    MonitorDefinitionStore,
+    Page,
+    RunnerReader,
+)
+
+
+class LookupStore(
+    AuditStore, ChildReader, JobStore, MonitorDefinitionStore, RunnerReader, Protocol
+):
+    """What reading jobs needs from the store."""
+
+
+_StoreT_co = TypeVar("_StoreT_co", bound=LookupStore, covariant=True)
+
+
+class JobLookup(AuditedService[_StoreT_co]):
+    """The part of ``JobService`` that changes nothing."""
+
+    async def find_warnings(self, jobs: Sequence[Job]) -> dict[str, str]:
+        """Return, by job id, why valid jobs cannot run, such as an unknown runner or command."""
+        commands = {job.id: target for job in jobs if (target := wanted_command(job))}
+        runners = await self._store.list_runners(self._scope.namespace) if commands else ()
+        found = {key: runner_warning(target, runners) for key, target in commands.items()}
+        names = sorted({name for job in jobs for name in parent_job_names(job.spec)})
+        parents = await self.find_by_refs(names) if names else {}
+        for job in jobs:
+            for needed in (*map(parents.get, parent_job_names(job.spec)), job):
+                if needed is not None and needed.status is JobStatus.RETIRED:
+                    found[job.id] = "its parent " * (needed is not job) + describe_retirement(
+                        needed
+                    )
+        return {key: warning for key, warning in found.items() if warning}
+
+    async def get(self, ref: str) -> JobView:
+        """Return a job by id or name; raises ``NotFound`` if it is unknown or deleted."""
+        view = await self._find(ref)
+        if view is None:
+            raise job_not_found_error(ref)
+        return view
+
+    async def find_pause(self, ref: str) -> AuditEntry | None:
+        """Return the audit entry that says who paused a job and why; ``None`` if it is unknown."""
+        job = (await self.get(ref)).job
+        return await self._find_pause("job", job.id) if job.status is JobStatus.PAUSED else None
+
+    async def list_relatives(self, ref: str) -> Relatives:
+        """Return a job's parents and children."""
+        job = (await self.get(ref)).job
+        return await ParentFinder(self._store, self._scope).list_relatives(job)
+
+    async def resolve_id(self, ref: str) -> str:
+        """Resolve a job's id or name to its id; raises ``NotFound`` if it is unknown.
+
+        Deleted jobs are found by id only.
+        """
+        view = await self._find_including_deleted(ref)
+        if view is None:
+            raise job_not_found_error(ref)
+        return view.job.id
+
+    async def find_by_refs(self, refs: Sequence[str]) -> dict[str, Job]:
+        """Find visible, undeleted jobs by id or name."""
+        ids = {ref: ref.lower() for ref in refs if looks_like_uuid(ref)}
+        found = await self._store.find_jobs(self._scope.namespace, refs)
+        if ids:
+            by_id = await self._store.get_jobs(list(ids.values()))
+            found |= {ref: by_id[one] for ref, one in ids.items() if one in by_id}
+        return {
+            ref: job
+            for ref, job in found.items()
+            if self._scope.can_see(job) and job.status is not JobStatus.DELETED
+        }
+
+    async def page(self, query: JobQuery) -> Page[JobView]:
+        """List a page of jobs, limited to the caller's scope."""
+        return await self._store.list_jobs(
+            replace(query, namespace=self._scope.namespace, any_tags=self._scope.any_tags)
+        )
+
+    async def find_by_ids(self, ids: Sequence[str]) -> dict[str, Job]:
+        """Find visible jobs by id, including deleted ones."""
+        found = await self._store.get_jobs(ids)
+        return {job.id: job for job in found.values() if self._scope.can_see(job)}
+
+    async def _find(self, ref: str) -> JobView | None:
+        view = await self._find_including_deleted(ref)
+        return None if view is None or view.job.status is JobStatus.DELETED else view
+
+    async def _find_including_deleted(self, ref: str) -> JobView | None:
+        normalized = parse_id_or_name(ref)
+        if normalized is None:
+            return None
+        view = await self._store.get_job(self._scope.namespace, normalized, now=self._now())
+        return view if view is not None and self._scope.can_see(view.job) else None
+
+
+def job_not_found_error(ref: str) -> NotFound:
+    """Build the error for a job that is unknown or hidden."""
+    return NotFound(f"there is no job {ref[:100]!r}")
