@@ -41,7 +41,7 @@ from tocsin.api.monitors.ping_urls import PingMiddleware
 from tocsin.api.periods import routes as periods
 from tocsin.api.pools import routes as pools
 from tocsin.api.reliability import routes as reliability
-from tocsin.api.resources import owners, plans
+from tocsin.api.resources import imports, owners, plans
 from tocsin.api.runners import crontabs, enrolment
 from tocsin.api.runners import protocol as runner_protocol
 from tocsin.api.runners import routes as runners
@@ -109,6 +109,7 @@ RESOURCES = {
     alert_settings: "alerts",
     owners: "alerts",
     plans: "files",
+    imports: "files",
     reliability: "reliability",
     system: "system",
     cluster: "system",

@@ -3,6 +3,7 @@
 ::
 
     detection   the formats, and how each is recognized
+    documents   parses JSON and YAML
     reader      calls the reader of a file's format
     results     what readers return, validated with the server's own rules
     entries     names the results, by the rule in ``stable_names``
@@ -13,5 +14,5 @@
     hcl         Terraform expressions
     discovery   monitors for crontabs and systemd timers, with the lines that report to them
 
-The commands in ``cli`` read the files and print the results.
+The commands in ``cli`` read the files and print the results. The API converts pasted text.
 """

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from tocsin.domain.resources.import_source import SOURCE_KEY
 from tocsin.importers.commands.runner_file import CommandTable, command_keys, rescheduled_keys
 from tocsin.importers.names import make_name
 from tocsin.importers.options import ImportOptions
@@ -32,6 +33,11 @@ class ImportedEntry:
     """For a command job, the text that its name has before that of its command."""
     identity: str | None = ""
     """What tells it from entries with the same definition; ``None`` if its name is given."""
+
+    def record_source(self, source: str) -> dict[str, Any]:
+        """Return the definition with the file that it came from in its metadata."""
+        metadata = self.definition.get("metadata", {}) | {SOURCE_KEY: source}
+        return self.definition | {"metadata": metadata}
 
 
 def move_job_into_command(entry: ImportedEntry, table: CommandTable) -> CommandTable:

@@ -70,6 +70,7 @@ NEEDS = {
     ("POST", "/api/v1/executions/{ref}/retry"): "retry",
     ("POST", "/api/v1/executions:retry"): "retry",
     ("POST", "/api/v1/apply"): "define",
+    ("POST", "/api/v1/import:preview"): "define",
     # These decide nothing and keep nothing.
     ("POST", "/api/v1/plan"): "read",
     ("POST", "/api/v1/jobs:compare"): "read",

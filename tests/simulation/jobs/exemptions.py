@@ -10,6 +10,7 @@ EXEMPTIONS = {
         "POST /jobs:compare",
         "POST /jobs:rehearse",
         "POST /schedules:preview",
+        "POST /import:preview",
         "POST /calendars/{name}/rehearse",
         "POST /jobs/{ref}/backfills:preview",
         "POST /jobs/{ref}/repairs:preview",

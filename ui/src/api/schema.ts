@@ -649,6 +649,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/import:preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Convert another scheduler's file
+         * @description Converts as `tocsin import` does, without command jobs, and changes nothing.
+         */
+        post: operations["previewImport"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/incidents": {
         parameters: {
             query?: never;
@@ -5581,6 +5601,90 @@ export interface components {
             url?: string;
         };
         /**
+         * ImportedOut
+         * @description The origin of one resource, and what to know before applying it.
+         */
+        ImportedOut: {
+            /**
+             * Location
+             * @example line 3
+             */
+            location: string;
+            /** Name */
+            name: string;
+            /** Notes */
+            notes: string[];
+            /**
+             * Section
+             * @example jobs
+             */
+            section: string;
+        };
+        /**
+         * ImportIn
+         * @description A file of another scheduler, with the options of `tocsin import`.
+         */
+        ImportIn: {
+            /**
+             * Base
+             * @description The URL for paths without a host.
+             */
+            base?: string;
+            /**
+             * Prefix
+             * @description Begins each name.
+             */
+            prefix?: string;
+            /**
+             * Text
+             * @description Its format is detected.
+             */
+            text: string;
+            /**
+             * Timezone
+             * @description Of crontabs and Dkron jobs. Default: UTC.
+             */
+            timezone?: string;
+            /**
+             * User Column
+             * @description Whether a crontab's lines name a user.
+             */
+            user_column?: boolean;
+            /**
+             * Variables
+             * @description As with `--set`.
+             */
+            variables?: {
+                [key: string]: string;
+            };
+        };
+        /**
+         * ImportOut
+         * @description The converted file.
+         */
+        ImportOut: {
+            /**
+             * Format
+             * @example crontab
+             */
+            format: string;
+            /** Imported */
+            imported: components["schemas"]["ImportedOut"][];
+            /**
+             * Resources
+             * @description For `POST /plan` and `POST /apply`.
+             */
+            resources: {
+                [key: string]: {
+                    [key: string]: unknown;
+                }[];
+            };
+            /** Skipped */
+            skipped: components["schemas"]["NotImportedOut"][];
+            /** Warnings */
+            warnings: string[];
+        };
+        /**
          * IncidentEventKind
          * @description What happened.
          * @enum {string}
@@ -7687,6 +7791,16 @@ export interface components {
          * @enum {string}
          */
         NotificationType: "opened" | "changed" | "grew" | "reopened" | "reminder" | "escalated" | "acknowledged" | "closed" | "test" | "board" | "digest" | "output";
+        /**
+         * NotImportedOut
+         * @description An entry of the file that has no equivalent.
+         */
+        NotImportedOut: {
+            /** Location */
+            location: string;
+            /** Reason */
+            reason: string;
+        };
         /** @description Runs like a systemd timer with `OnCalendar=`. */
         OnCalendarIn: {
             /** @description Run only on this business day of each month; -1 is the last. */
@@ -8381,6 +8495,11 @@ export interface components {
             errors: components["schemas"]["FieldProblemOut"][];
             /** Items */
             items: components["schemas"]["FireOut"][];
+            /**
+             * Monitor Grace
+             * @description For an unsaved schedule: a monitor's default grace for the first run.
+             */
+            monitor_grace?: string;
             /** Timezone */
             timezone: string;
         };
@@ -11508,6 +11627,9 @@ export type HealthOut = components['schemas']['HealthOut'];
 export type HeartbeatOut = components['schemas']['HeartbeatOut'];
 export type HookCallOut = components['schemas']['HookCallOut'];
 export type HookOut = components['schemas']['HookOut'];
+export type ImportedOut = components['schemas']['ImportedOut'];
+export type ImportIn = components['schemas']['ImportIn'];
+export type ImportOut = components['schemas']['ImportOut'];
 export type IncidentEventKind = components['schemas']['IncidentEventKind'];
 export type IncidentEventOut = components['schemas']['IncidentEventOut'];
 export type IncidentOut = components['schemas']['IncidentOut'];
@@ -11571,6 +11693,7 @@ export type NextFire = components['schemas']['NextFire'];
 export type NodeOut = components['schemas']['NodeOut'];
 export type NoteIn = components['schemas']['NoteIn'];
 export type NotificationType = components['schemas']['NotificationType'];
+export type NotImportedOut = components['schemas']['NotImportedOut'];
 export type OnCalendarIn = components['schemas']['OnCalendarIn'];
 export type OnDemandIn = components['schemas']['OnDemandIn'];
 export type OpenAttemptOut = components['schemas']['OpenAttemptOut'];
@@ -16924,6 +17047,120 @@ export interface operations {
             };
             /** @description Not found */
             404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    previewImport: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "text": "15 4 * * * /opt/backup.sh",
+                 *       "timezone": "Europe/Berlin"
+                 *     }
+                 */
+                "application/json": components["schemas"]["ImportIn"];
+            };
+        };
+        responses: {
+            /** @description Definitions that can be applied */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ImportOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
                 headers: {
                     [name: string]: unknown;
                 };

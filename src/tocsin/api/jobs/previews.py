@@ -15,6 +15,8 @@ from tocsin.api.jobs.examples import PREVIEW
 from tocsin.api.jobs.render import preview_json
 from tocsin.api.jobs.schemas import PreviewOut
 from tocsin.domain.access.permissions import Action
+from tocsin.domain.duration import format_duration
+from tocsin.domain.monitors.due_times import default_grace
 from tocsin.services.jobs.previews import preview, preview_unsaved
 from tocsin.services.jobs.schemas import PreviewIn
 
@@ -51,4 +53,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         found = await preview_unsaved(data, now=context.now, with_calendar=jobs.with_calendar)
         # A schedule that fires too often is still previewed, since existing jobs may use it.
         problems = await jobs.schedule_problems(found.schedule)
-        return json_response(preview_json(replace(found, problems=problems)))
+        preview = preview_json(replace(found, problems=problems))
+        if found.fires:
+            grace = default_grace(found.schedule, found.fires[0].fire_time)
+            preview["monitor_grace"] = format_duration(grace)
+        return json_response(preview)

@@ -189,6 +189,10 @@ class PreviewOut(TypedDict):
     description: str
     timezone: str
     items: list[FireOut]
+    monitor_grace: Annotated[
+        NotRequired[str],
+        Field(description="For an unsaved schedule: a monitor's default grace for the first run."),
+    ]
     errors: Annotated[
         list[FieldProblemOut],
         Field(

@@ -5,19 +5,11 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-import yaml  # type: ignore[import-untyped]
-
-from tocsin.cli.common.failure import CommandFailed, usage_error
+from tocsin.cli.common.failure import usage_error
 from tocsin.cli.display.output import print_note
 from tocsin.cli.files.text_input import input_name, read_input
-from tocsin.cli.files.yaml_errors import explain_yaml_error
-from tocsin.cli.files.yaml_values import ParseError, ParseErrors, is_json_number, yaml_documents
-from tocsin.domain.json_errors import (
-    RepeatedKey,
-    explain_json_error,
-    explain_non_json_syntax,
-    reject_repeated_keys,
-)
+from tocsin.importers.documents.parsing import parse_text
+from tocsin.importers.documents.yaml_values import ParseError, ParseErrors, is_json_number
 
 JOBS = "jobs"
 MONITORS = "monitors"
@@ -58,11 +50,6 @@ READ_ONLY_FIELDS = {
 }
 """Fields that only responses contain. They are dropped so that a response can be applied."""
 
-MAX_YAML_FALLBACK = 4 * 1024 * 1024
-"""The longest text that is retried as YAML after it fails to parse as JSON."""
-
-_BEGINS_AS_JSON = re.compile(r'[\s{[]*"')
-_SPACE = re.compile(r"\s*")
 _LONG_NUMBER = re.compile(r"[0-9]{19}")
 
 
@@ -103,73 +90,15 @@ def read_document(path: str) -> dict[str, Any]:
 
 def parse_documents(text: str, where: str) -> list[Any]:
     """Parse JSON or YAML into documents; a syntax error raises ``CommandFailed`` with its line."""
-    json_error: ParseError | None = None
-    if text.lstrip().startswith(("{", "[", "//", "/*")):
-        try:
-            return list(_iter_json_values(text))
-        except ParseError as problem:
-            json_error = problem
-        except RecursionError:
-            pass  # the YAML parser reports the depth limit
-        if isinstance(json_error, _UnrecoverableJsonError) or len(text) > MAX_YAML_FALLBACK:
-            raise _syntax_error(where, [json_error or ParseError("it is nested too deep", 1, 1)])
     try:
-        return list(yaml_documents(text, _print_warning))
-    except ParseErrors as problems:
-        found = list(problems.found)
-    except yaml.YAMLError as error:
-        found = [explain_yaml_error(error, text)]
-    if json_error is not None and _BEGINS_AS_JSON.match(text):
-        # For a duplicate key, the YAML parser has the exact line.
-        found = [one for one in found if one.message == json_error.message] or [json_error]
-    raise _syntax_error(where, found)
+        return parse_text(text, _print_warning)
+    except ParseErrors as errors:
+        first, *others = [error.describe() for error in errors.found]
+        raise usage_error(f"{where}, {first}", details=others) from None
 
 
 def _print_warning(location: ParseError) -> None:
-
     print_note(f"line {location.line}: {location.message}")
-
-
-def _syntax_error(where: str, found: list[ParseError]) -> CommandFailed:
-    first, *others = [f"line {one.line}, column {one.column}: {one.message}" for one in found]
-    return usage_error(f"{where}, {first}", details=others)
-
-
-class _UnrecoverableJsonError(ParseError):
-    """A JSON syntax error after which there is no point in trying to parse the text as YAML."""
-
-
-def _iter_json_values(text: str) -> Iterator[Any]:
-    """Yield each JSON value of a text that holds several in a row, such as JSON Lines."""
-    decoder = json.JSONDecoder(object_pairs_hook=reject_repeated_keys)
-    at = _skip_space(text, 0)
-    while at < len(text):
-        try:
-            value, end = decoder.raw_decode(text, at)
-        except json.JSONDecodeError as error:
-            raise _explain_json_error(error) from None
-        except RepeatedKey as repeated:
-            line = text.count("\n", 0, at) + 1
-            raise ParseError(f"{repeated.args[0]!r} is given twice", line, 1) from None
-        except ValueError:
-            raise _UnrecoverableJsonError(
-                "a number is too long; put it in quotes", text.count("\n", 0, at) + 1, 1
-            ) from None
-        yield value
-        at = _skip_space(text, end)
-
-
-def _skip_space(text: str, at: int) -> int:
-    found = _SPACE.match(text, at)
-    return at if found is None else found.end()
-
-
-def _explain_json_error(error: json.JSONDecodeError) -> ParseError:
-    location = error.lineno, error.colno
-    if foreign := explain_non_json_syntax(error.doc, error.pos):
-        return _UnrecoverableJsonError(foreign, *location)
-    reason = explain_json_error(error.doc, error.pos) or error.msg[:1].lower() + error.msg[1:]
-    return ParseError(f"it is not JSON: {reason}", *location)
 
 
 def iter_definitions(

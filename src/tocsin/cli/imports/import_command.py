@@ -134,6 +134,7 @@ def import_command(
         update_runner_file,
     )
     from tocsin.cli.imports.source import identify_source
+    from tocsin.domain.resources.import_source import PREFIX_PATTERN
     from tocsin.domain.schedule.zone_hints import check_zone
     from tocsin.importers.detection import Format, detect_text_format
     from tocsin.importers.options import ImportOptions
@@ -155,7 +156,7 @@ def import_command(
     _check_option(
         "--prefix",
         prefix,
-        r"[a-z0-9][a-z0-9._-]{0,39}",
+        PREFIX_PATTERN,
         "up to 40 of a-z, 0-9, '.', '_' and '-', such as shop",
     )
     _check_option("--source", source, r"[^\x00-\x1f\ud800-\udfff]{1,500}", "up to 500 characters")

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 
 from tocsin.cli.display.terminal import sanitize
 from tocsin.cli.display.yaml_text import yaml_list_lines, yaml_scalar
-from tocsin.domain.resources.import_source import SOURCE_KEY
 from tocsin.importers.entries import ImportedEntry
 from tocsin.importers.errors import SkippedEntry
 from tocsin.importers.references import find_set_options
@@ -46,8 +45,7 @@ def render_file(
         for one in entries:
             own = [f"- {comment}" for comment in one.comments if comment not in shared]
             lines += _render_comments([one.location, *own], "  ")
-            metadata = one.definition.get("metadata", {}) | {SOURCE_KEY: result.options.source}
-            lines += yaml_list_lines([one.definition | {"metadata": metadata}], "  ")
+            lines += yaml_list_lines([one.record_source(result.options.source)], "  ")
     return "\n".join(lines)
 
 

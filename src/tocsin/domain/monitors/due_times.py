@@ -107,17 +107,18 @@ def due_after_run(spec: MonitorSpec, began: Millis, ended: Millis) -> Millis | N
     return due if due is None or due > ended else next_due_time(spec, ended)
 
 
+def default_grace(schedule: Schedule, due: Millis) -> Millis:
+    """Return the grace period of a run whose monitor sets none."""
+    gap = _gap_to_next_due(schedule, due)
+    return ONCE_GRACE if gap is None else min(max(gap // INTERVAL_DIVISOR, MIN_GRACE), MAX_GRACE)
+
+
 def report_deadline(spec: MonitorSpec, due: Millis) -> Millis:
     """Return the deadline for a monitor's report: the due time plus the grace period."""
     schedule = spec.schedule
     if schedule is None:
         return due
-    grace = spec.grace
-    if grace is None:
-        gap = _gap_to_next_due(schedule, due)
-        grace = (
-            ONCE_GRACE if gap is None else min(max(gap // INTERVAL_DIVISOR, MIN_GRACE), MAX_GRACE)
-        )
+    grace = default_grace(schedule, due) if spec.grace is None else spec.grace
     if _is_near_clock_change(schedule, due):
         grace += HOUR if spec.clock_change_grace is None else spec.clock_change_grace
     return due + grace + schedule.jitter

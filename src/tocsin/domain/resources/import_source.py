@@ -9,6 +9,9 @@ SOURCE_KEY = "imported_from"
 PIPE = " (pipe)"
 """Ends the source of piped input, which different files can share."""
 
+PREFIX_PATTERN = r"[a-z0-9][a-z0-9._-]{0,39}"
+"""The prefix that keeps the names of one imported file apart from those of another."""
+
 
 def read_source(definition: Mapping[str, Any]) -> str | None:
     """Return the source that a definition records, if any."""

@@ -56,6 +56,10 @@ class ParseError(Exception):
         self.line = line
         self.column = column
 
+    def describe(self) -> str:
+        """Return the message after its position."""
+        return f"line {self.line}, column {self.column}: {self.message}"
+
 
 class ParseErrors(Exception):
     """All errors in a document, in line order."""

@@ -5,7 +5,7 @@ from typing import Any
 
 import yaml  # type: ignore[import-untyped]
 
-from tocsin.cli.files.yaml_values import UNQUOTED_PLACEHOLDER, ParseError
+from tocsin.importers.documents.yaml_values import UNQUOTED_PLACEHOLDER, ParseError
 
 _RESERVED_FIRST = frozenset("*@`%&?|>")
 _IN_BRACES = re.compile(r"[,\]}]")

@@ -1,0 +1,76 @@
+"""The server converts another scheduler's file into definitions that it can apply."""
+
+import pytest
+
+from tests.api.harness import Api
+
+PREVIEW = "/api/v1/import:preview"
+
+CRONTAB = """\
+*/5 * * * * curl -fsS -m 10 https://shop.example.com/cron/send-mails
+15 4 * * * /opt/backup.sh
+61 4 * * * /opt/never.sh
+"""
+VERCEL = '{"crons": [{"path": "/api/digest", "schedule": "0 5 * * *"}]}'
+APP_ENGINE = "cron:\n- url: /tasks/digest\n  schedule: every day 05:00\n"
+
+
+async def convert(api: Api, **body):
+    response = await api.client.post(PREVIEW, json=body)
+    assert response.status_code == 200, response.text
+    return response.json()
+
+
+async def test_a_crontab_is_converted_and_saved_only_when_applied(api: Api) -> None:
+    converted = await convert(api, text=CRONTAB, timezone="Europe/Berlin")
+    assert converted["format"] == "crontab"
+    assert [(item["section"], item["name"]) for item in converted["imported"]] == [
+        ("jobs", "send-mails"),
+        ("monitors", "backup"),
+    ]
+    assert [item["location"] for item in converted["skipped"]] == ["line 3"]
+    assert (await api.get("/api/v1/monitors"))["items"] == []
+
+    await api.client.post("/api/v1/apply", json={"resources": converted["resources"]})
+    assert (await api.get("/api/v1/jobs/send-mails"))["target"]["method"] == "GET"
+    assert (await api.get("/api/v1/monitors/backup"))["schedule"]["timezone"] == "Europe/Berlin"
+
+
+@pytest.mark.parametrize("text", [VERCEL, APP_ENGINE])
+async def test_json_and_yaml_are_detected(api: Api, text: str) -> None:
+    converted = await convert(api, text=text, base="https://shop.example.com/")
+    (job,) = converted["resources"]["jobs"]
+    assert job["target"]["url"].startswith("https://shop.example.com/")
+
+
+async def test_the_options_apply(api: Api) -> None:
+    converted = await convert(
+        api,
+        text="0 2 * * * deploy curl https://$HOST/purge",
+        user_column=True,
+        variables={"HOST": "shop.example.com"},
+        prefix="web",
+    )
+    (job,) = converted["resources"]["jobs"]
+    assert (job["name"], job["target"]["url"]) == ("web-purge", "https://shop.example.com/purge")
+
+
+@pytest.mark.parametrize(
+    ("body", "field", "message"),
+    [
+        ({"text": " "}, "text", "empty"),
+        ({"text": "hello"}, "text", "The formats are crontab"),
+        ({"text": "cron:\n- url: [\n"}, "text", "line "),
+        ({"text": VERCEL}, "text", "paths without a host"),
+        ({"text": VERCEL, "base": "shop"}, "base", "must be a URL"),
+        ({"text": CRONTAB, "timezone": "Berlin"}, "timezone", "Europe/Berlin"),
+        ({"text": CRONTAB, "prefix": "My Shop"}, "prefix", ""),
+        ({"text": CRONTAB, "runner": "db-1"}, "runner", ""),
+    ],
+)
+async def test_an_error_names_its_field(api: Api, body, field: str, message: str) -> None:
+    response = await api.client.post(PREVIEW, json=body)
+    assert response.status_code == 422
+    (error,) = response.json()["errors"]
+    assert error["field"] == field
+    assert message in error["message"]
