@@ -15,6 +15,10 @@ class InvalidFile(Exception):
         self.hint = hint
 
 
+class MissingBase(InvalidFile):
+    """The file has paths without a host, and no base URL was given."""
+
+
 class SkippedEntry(NamedTuple):
     """An entry of the imported file that cannot be converted, with the reason."""
 

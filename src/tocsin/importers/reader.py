@@ -8,7 +8,7 @@ from tocsin.importers.commands.crontab import read_crontab_commands
 from tocsin.importers.commands.systemd import read_timers
 from tocsin.importers.detection import Format, detect_document_format, detect_text_format
 from tocsin.importers.discovery.crontab import make_crontab
-from tocsin.importers.errors import InvalidFile
+from tocsin.importers.errors import InvalidFile, MissingBase
 from tocsin.importers.formats.app_engine import read_app_engine
 from tocsin.importers.formats.cloud_scheduler import read_cloud_scheduler
 from tocsin.importers.formats.crontab import read_crontab
@@ -99,7 +99,7 @@ def _choose_reader(
     kind = kind or detect_document_format(documents)
     _check_structure(documents, kind)
     if kind in _WITHOUT_HOST and options.base is None:
-        raise InvalidFile(
+        raise MissingBase(
             "it has paths without a host", hint="Pass --base https://shop.example.com"
         )
     return kind, partial(_READERS[kind], documents)

@@ -61,7 +61,7 @@ async def test_the_options_apply(api: Api) -> None:
         ({"text": " "}, "text", "empty"),
         ({"text": "hello"}, "text", "The formats are crontab"),
         ({"text": "cron:\n- url: [\n"}, "text", "line "),
-        ({"text": VERCEL}, "text", "paths without a host"),
+        ({"text": VERCEL}, "base", "paths without a host"),
         ({"text": VERCEL, "base": "shop"}, "base", "must be a URL"),
         ({"text": CRONTAB, "timezone": "Berlin"}, "timezone", "Europe/Berlin"),
         ({"text": CRONTAB, "prefix": "My Shop"}, "prefix", ""),

@@ -95,7 +95,7 @@ def _convert(body: ImportIn, now: Millis) -> ImportOut:
     # Most nodes never need the importers.
     from tocsin.importers.documents.parsing import parse_text
     from tocsin.importers.documents.yaml_values import ParseErrors
-    from tocsin.importers.errors import InvalidFile, SkippedEntry
+    from tocsin.importers.errors import InvalidFile, MissingBase, SkippedEntry
     from tocsin.importers.options import ImportOptions
     from tocsin.importers.reader import import_file
 
@@ -118,6 +118,8 @@ def _convert(body: ImportIn, now: Millis) -> ImportOut:
         detected, result = import_file(body["text"], None, options, path="-", parse=parse)
     except ParseErrors as errors:
         raise InvalidInput.of("text", errors.found[0].describe()) from None
+    except MissingBase:
+        raise InvalidInput.of("base", "is required for a file with paths without a host") from None
     except InvalidFile as error:
         raise InvalidInput.of("text", ". ".join(filter(None, [str(error), error.hint]))) from None
 
