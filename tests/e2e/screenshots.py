@@ -23,6 +23,7 @@ from tocsin.domain.instant import DAY, HOUR
 DOCUMENTED = {
     "overview",
     "overview-dark",
+    "start",
     "timeline",
     "jobs",
     "job",
@@ -189,6 +190,7 @@ def _take(node: Tocsin, folder: Path, only: set[str]) -> None:
     skipped = node.get("/executions", state="skipped", limit=1)["items"][0]["id"]
     pages = {
         "overview": "/",
+        "start": "/start",
         "timeline": "/timeline?range=6h",
         "timeline-week": "/timeline?range=7d",
         "jobs": "/jobs",

@@ -116,7 +116,7 @@ def test_nothing_turns_where_less_motion_is_wanted(visit: VisitFactory, names: l
 def test_what_changes_is_said(visit: VisitFactory, names: list[str]) -> None:
     look = visit()
     page = look.open("/")
-    page.get_by_role("navigation").get_by_role("link", name="Jobs").click()
+    page.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs").click()
     expect(page.get_by_test_id("announcer")).to_have_text(re.compile("^Jobs"))
     row = page.locator("[data-job=first]")
     expect(row.get_by_role("img", name="No executions yet")).to_be_visible()
@@ -214,10 +214,10 @@ def test_a_page_whose_file_is_gone_leaves_the_frame_standing(
 ) -> None:
     look = visit()
     look.page.route("**/assets/Cluster-*.js", lambda route: route.abort())
-    page = look.open("/jobs")
+    page = look.open("/keys")
     page.get_by_role("navigation").get_by_role("link", name="Cluster").click()
     expect(page.get_by_role("heading", name="Tocsin was updated")).to_be_visible()
-    page.get_by_role("navigation").get_by_role("link", name="Jobs").click()
+    page.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs").click()
     expect(page.locator("[data-job=first]")).to_be_visible()
 
 

@@ -106,7 +106,10 @@ CASES = {
         "/monitors/{}/edit",
         [
             MONITOR | {"schedule": SCHEDULES[0], "slug": "own", "ping_id": "0c5a8e4e" * 4},
-            *({"schedule": one} for one in (*SCHEDULES[1:], {"at": BOUNDS["ends_at"]})),
+            *(
+                {"title": "Title", "schedule": schedule}
+                for schedule in (*SCHEDULES[1:], {"at": BOUNDS["ends_at"]})
+            ),
         ],
         "Title", "title", TEXTS, TAGS,
     ),

@@ -217,7 +217,7 @@ def test_a_rate_limit_is_reported_and_reading_continues(
     )
     expect(page.locator("[data-status=active]").first).to_be_visible()
     # Reading goes on.
-    page.get_by_role("navigation").get_by_role("link", name="Jobs").click()
+    page.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs").click()
     expect(page.locator("[data-job=often]")).to_be_visible()
 
 

@@ -14,6 +14,7 @@ def test_the_first_step_is_shown_and_taken(visit: VisitFactory, node: Tocsin) ->
     look = visit()
     page = look.open("/")
     expect(page.get_by_test_id("verdict")).to_have_text("No jobs or monitors yet")
+    page.get_by_role("link", name="Jobs", exact=True).click()
     expect(page.get_by_text("curl -X PUT")).to_be_visible()
     page.get_by_role("button", name="Create sample job").click()
     expect(page).to_have_url(re.compile(r"/jobs/hello$"))

@@ -134,6 +134,7 @@ def test_a_monitor_is_created_paused_changed_and_deleted(visit: VisitFactory, no
 
     # What somebody else changes while the form is open stays.
     page.get_by_role("link", name="Edit").click()
+    page.get_by_text("More options").click()
     page.get_by_role("textbox", name="Title").fill("Backup of db-1")
     page.get_by_text("Advanced", exact=True).click()
     page.get_by_role("textbox", name="Maximum reports").fill("50")
@@ -265,6 +266,7 @@ def test_a_run_is_cancelled_and_a_pause_before_it_is_shown(
 def test_filters_are_edited_and_shown(visit, node):
     node.post("/monitors", {"name": "filtered", "schedule": {"oncalendar": "Mon..Fri 08:30"}})
     page = visit().open("/monitors/filtered/edit")
+    page.get_by_text("More options").click()
     page.get_by_text("Success criteria").click()
     page.get_by_label("Success codes").fill("1, 24")
     page.get_by_label("Minimum duration").fill("30s")

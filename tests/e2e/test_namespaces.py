@@ -52,7 +52,7 @@ def test_a_tab_acts_on_the_namespace_that_it_shows(visit: VisitFactory, node: To
     expect(second).to_have_title("Jobs · payments · Tocsin")
 
     first.bring_to_front()
-    first.get_by_role("navigation").get_by_role("link", name="Jobs").click()
+    first.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs").click()
     link = first.locator("[data-job=report]").get_by_role("link", name="report")
     expect(link).to_have_attribute("href", "/ns/default/jobs/report")
     link.click()
@@ -161,7 +161,7 @@ def test_incidents_are_handled_by_keyboard(visit: VisitFactory) -> None:
 def test_all_pages_of_the_sidebar_fit_into_a_low_window(visit, height):
     page = visit(viewport={"width": 1280, "height": height}).open("/jobs")
     expect(page.get_by_role("link", name="All namespaces")).to_be_visible()
-    expect(page.get_by_role("link", name="Audit log")).to_be_in_viewport(ratio=1)
+    expect(page.get_by_role("link", name="Settings")).to_be_in_viewport(ratio=1)
     expect(page.get_by_role("button", name="Sign out")).to_be_in_viewport(ratio=1)
 
 

@@ -26,6 +26,10 @@ PAGES = {
     "keys": "/keys",
     "secrets": "/secrets",
     "audit": "/audit",
+    "start": "/start",
+    "import": "/start/import",
+    "source": "/start/import?from=celery",
+    "test alert": "/start/job/alert",
     "not there": "/jobs/nobody",
 }
 

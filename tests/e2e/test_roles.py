@@ -38,6 +38,7 @@ def test_sign_in_with_a_wrong_key_and_a_right_one(visit: VisitFactory, job: Any)
     # Where one wanted to go.
     expect(page.locator("[data-job=guarded]")).to_be_visible()
     expect(page).to_have_url(re.compile("/jobs$"))
+    page.get_by_role("link", name="Settings").click()
     expect(page.get_by_role("link", name="API keys")).to_be_visible()
     page.get_by_role("button", name="Sign out").click()
     expect(page.get_by_role("textbox", name="API key")).to_be_visible()
@@ -74,6 +75,8 @@ def test_a_viewer_is_told_why_not(visit: VisitFactory, job: Any, node: Tocsin) -
     page.keyboard.press("p")
     page.goto(look.base + "/jobs/new")
     expect(page.get_by_role("button", name="Create job")).to_be_disabled()
+    page.get_by_role("link", name="Settings").click()
+    expect(page.get_by_role("link", name="Cluster")).to_be_visible()
     expect(page.get_by_role("link", name="API keys")).to_have_count(0)
     assert node.get("/jobs/guarded")["status"] == "active"
     assert node.get("/executions", job="guarded", state="succeeded")["items"] == []
@@ -145,7 +148,7 @@ def test_a_revoked_key_leads_to_the_sign_in_page(
     look = visit(key=key["key"])
     page = look.open("/jobs/guarded")
     node.client.delete(f"/api/v1/keys/{key['id']}").raise_for_status()
-    link = page.get_by_role("navigation").get_by_role("link", name="Jobs")
+    link = page.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs")
     # Without waiting for the link: it is gone where a poll has found out first.
     link.evaluate_all("links => links[0]?.click()")
     expect(page.get_by_role("textbox", name="API key")).to_be_visible()

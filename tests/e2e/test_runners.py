@@ -15,7 +15,8 @@ def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_p
     browser = visit()
     page = browser.open("/jobs")
     page.get_by_role("link", name="Runners").click()
-    page.get_by_role("button", name="New runner").click()
+    page.get_by_role("button", name="Add runners").click()
+    page.get_by_role("button", name="Register one runner by name").click()
     dialog = page.get_by_role("dialog")
     dialog.get_by_role("textbox", name="Name").fill("db-1")
     dialog.get_by_label("Labels").first.fill("db")
@@ -63,7 +64,7 @@ def test_a_runner_is_added_and_runs_a_command_from_the_editor(visit, node, tmp_p
 def test_a_host_is_set_up_from_the_dialog_and_its_example_becomes_a_job(visit, node, tmp_path):
     browser = visit()
     page = browser.open("/runners")
-    page.get_by_role("button", name="Set up hosts").click()
+    page.get_by_role("button", name="Add runners").click()
     page.get_by_role("dialog").get_by_label("Labels").first.fill("db")
     page.keyboard.press("Enter")
     page.get_by_role("button", name="Create token").click()

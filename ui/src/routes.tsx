@@ -26,6 +26,7 @@ export const routes: RouteObject[] = [
         errorElement: <PageError />,
         children: [
           { index: true, element: <Overview /> },
+          { path: "start/:start?/:step?", lazy: lazyPage(() => import("./pages/Start")) },
           { path: "namespaces", lazy: lazyPage(() => import("./pages/Namespaces")) },
           { path: "timeline", lazy: lazyPage(() => import("./pages/Timeline")) },
           { path: "jobs", lazy: lazyPage(() => import("./pages/Jobs")) },

@@ -17,7 +17,7 @@ export function DeliveryWarning({ incident }: { incident?: IncidentOut }) {
       <IconBellOff size={17} className="tone-warn" aria-hidden="true" />
       <div>
         <strong>{title}</strong> {status.enabled_channels === 0 && "No channel is enabled. "}
-        <Link className="link" to="/channels">
+        <Link className="link" to={status.enabled_channels === 0 ? "/channels/new" : "/channels"}>
           {status.enabled_channels === 0 ? "Add a channel" : "Check the channels"}
         </Link>
         {status.failing_channels.slice(0, MAX_CHANNELS).map(({ name, error }) => (

@@ -74,7 +74,7 @@ export function FirstJob() {
               variant="default"
               leftSection={<IconPlus size={15} aria-hidden="true" />}
               disabled={disabled}
-              to="/jobs/new"
+              to="/start/job"
             >
               New job
             </LinkButton>

@@ -5,6 +5,7 @@ import { BASE } from "../lib/base";
 /** The page of the manual for each first segment of a route. */
 const PAGES: Record<string, string> = {
   "": "concepts.md",
+  start: "usage/ui.md#first-steps",
   namespaces: "guides/teams.md",
   timeline: "usage/ui.md",
   jobs: "usage/lifecycle.md",

@@ -81,11 +81,24 @@ export default function Palette({
             icon: <IconPlus size={16} aria-hidden="true" />,
             run: go("/monitors/new"),
           },
+          {
+            id: "import",
+            label: "Import a crontab or another scheduler",
+            icon: <IconPlus size={16} aria-hidden="true" />,
+            run: go("/start/import"),
+          },
+          {
+            id: "start",
+            label: "Get started",
+            icon: <IconArrowRight size={16} aria-hidden="true" />,
+            run: go("/start"),
+          },
         ]
       : []),
     ...items.map((item) => ({
       id: item.path,
       label: `Go to ${item.label}`,
+      detail: item.section === item.label ? undefined : item.section,
       hint: `g ${item.key}`,
       icon: <IconArrowRight size={16} aria-hidden="true" />,
       run: go(item.path),
@@ -141,7 +154,7 @@ export default function Palette({
   ];
   const words = query.toLowerCase().split(/\s+/).filter(Boolean);
   const matchingCommands = commands.filter((command) =>
-    words.every((word) => command.label.toLowerCase().includes(word)),
+    words.every((word) => `${command.label} ${command.detail ?? ""}`.toLowerCase().includes(word)),
   );
   const results = (debouncedQuery && hits.data?.items) || [];
   const open = (route: string, targetNamespace: string) =>

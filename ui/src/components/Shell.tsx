@@ -9,81 +9,38 @@ import {
 } from "@mantine/core";
 import { useDisclosure, useMediaQuery } from "@mantine/hooks";
 import {
-  IconActivity,
-  IconAlarm,
-  IconBell,
-  IconBellOff,
-  IconBook,
-  IconBroadcast,
-  IconCalendar,
-  IconCertificate,
-  IconChartBar,
   IconClock,
   IconDeviceDesktop,
-  IconFolders,
-  IconGauge,
-  IconHeartbeat,
-  IconHistory,
-  IconKey,
   IconKeyboard,
-  IconLock,
   IconLogout,
   IconMenu2,
   IconMoon,
   IconPlugConnectedX,
   IconSearch,
-  IconServer2,
-  IconStack2,
   IconSun,
-  IconTerminal2,
-  IconTimeline,
-  IconUrgent,
   IconWorld,
 } from "@tabler/icons-react";
 import { useQuery, useQueryClient } from "@tanstack/react-query";
-import { lazy, type ReactNode, Suspense, useEffect, useRef, useState } from "react";
-import { Link, Outlet, ScrollRestoration, useLocation } from "react-router";
-import { OpenIncidentCount } from "../alerts/OpenIncidentCount";
+import { lazy, Suspense, useEffect, useRef, useState } from "react";
+import { Outlet, ScrollRestoration, useLocation } from "react-router";
 import { openIncidentsQuery } from "../alerts/queries";
 import { useLiveState } from "../api/liveContext";
 import { isLongSearch } from "../api/pages";
 import { features, serverVersion, useSession } from "../api/session";
 import { BASE } from "../lib/base";
-import { ALL_NAMESPACES, isCurrent, type NavItem, navFor } from "../lib/nav";
+import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
 import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
 import { MissingNamespace } from "./MissingNamespace";
 import { NamespaceSelect } from "./NamespaceSelect";
+import { MainMenu, PAGE_ICONS, SectionTabs } from "./Navigation";
 import { useShortcuts } from "./shortcuts";
 import { Tooltips } from "./Tooltips";
 
 const Palette = lazy(() => import("./Palette"));
 const ShortcutHelp = lazy(() => import("./ShortcutHelp"));
-
-const ICONS: Record<string, ReactNode> = {
-  "/": <IconActivity size={16} stroke={1.75} aria-hidden="true" />,
-  "/namespaces": <IconFolders size={16} stroke={1.75} aria-hidden="true" />,
-  "/timeline": <IconTimeline size={16} stroke={1.75} aria-hidden="true" />,
-  "/reliability": <IconChartBar size={16} stroke={1.75} aria-hidden="true" />,
-  "/jobs": <IconAlarm size={16} stroke={1.75} aria-hidden="true" />,
-  "/executions": <IconHistory size={16} stroke={1.75} aria-hidden="true" />,
-  "/monitors": <IconHeartbeat size={16} stroke={1.75} aria-hidden="true" />,
-  "/incidents": <IconUrgent size={16} stroke={1.75} aria-hidden="true" />,
-  "/channels": <IconBroadcast size={16} stroke={1.75} aria-hidden="true" />,
-  "/rules": <IconBell size={16} stroke={1.75} aria-hidden="true" />,
-  "/silences": <IconBellOff size={16} stroke={1.75} aria-hidden="true" />,
-  "/calendars": <IconCalendar size={16} stroke={1.75} aria-hidden="true" />,
-  "/pools": <IconStack2 size={16} stroke={1.75} aria-hidden="true" />,
-  "/runners": <IconTerminal2 size={16} stroke={1.75} aria-hidden="true" />,
-  "/cluster": <IconServer2 size={16} stroke={1.75} aria-hidden="true" />,
-  "/keys": <IconKey size={16} stroke={1.75} aria-hidden="true" />,
-  "/credentials": <IconCertificate size={16} stroke={1.75} aria-hidden="true" />,
-  "/secrets": <IconLock size={16} stroke={1.75} aria-hidden="true" />,
-  "/limits": <IconGauge size={16} stroke={1.75} aria-hidden="true" />,
-  "/audit": <IconBook size={16} stroke={1.75} aria-hidden="true" />,
-};
 
 export function Shell() {
   const session = useSession();
@@ -146,22 +103,25 @@ export function Shell() {
           {!phone && <NamespaceSelect />}
           {sidebar}
         </aside>
-        <main className="main" id="content" tabIndex={-1}>
-          <ConnectionBanner />
-          <MissingNamespace />
-          <div className="main-inner">
-            <Suspense fallback={null}>
-              <Outlet />
-            </Suspense>
-          </div>
-          <Tooltips />
-        </main>
+        <div className="grow">
+          <SectionTabs items={items} />
+          <main className="main" id="content" tabIndex={-1}>
+            <ConnectionBanner />
+            <MissingNamespace />
+            <div className="main-inner">
+              <Suspense fallback={null}>
+                <Outlet />
+              </Suspense>
+            </div>
+            <Tooltips />
+          </main>
+        </div>
       </div>
       <Drawer opened={menu} onClose={close} size={250} title="Tocsin" padding="sm">
         {sidebar}
       </Drawer>
       <Suspense fallback={null}>
-        {palette && <Palette items={items} icons={ICONS} onClose={() => setPalette(false)} />}
+        {palette && <Palette items={items} icons={PAGE_ICONS} onClose={() => setPalette(false)} />}
         {help && <ShortcutHelp items={items} onClose={() => setHelp(false)} />}
       </Suspense>
       <Announcer />
@@ -172,31 +132,9 @@ export function Shell() {
 
 function SidebarContent({ items, openHelp }: { items: readonly NavItem[]; openHelp: () => void }) {
   const session = useSession();
-  const { pathname } = useLocation();
-  const groups = [...new Set(items.map((item) => item.group))];
   return (
     <>
-      <nav aria-label="Pages">
-        {groups.map((group) => (
-          <div key={group}>
-            <div className="nav-group">{group}</div>
-            {items
-              .filter((item) => item.group === group)
-              .map((item) => (
-                <Link
-                  key={item.path}
-                  to={item.path}
-                  aria-current={isCurrent(item, pathname) ? "page" : undefined}
-                  className="nav-link"
-                >
-                  {ICONS[item.path]}
-                  {item.label}
-                  {item.path === "/incidents" && <OpenIncidentCount />}
-                </Link>
-              ))}
-          </div>
-        ))}
-      </nav>
+      <MainMenu items={items} />
       <div className="side-foot">
         <ManualLink />
         <div className="side-row">

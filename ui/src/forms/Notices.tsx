@@ -28,9 +28,7 @@ export function Notices<F, Out extends Identified>({
     if (!problem || !fields.current) return;
     const shown = fields.current.textContent.toLowerCase();
     setUnplaced(errors.filter((error) => !shown.includes(error.message.toLowerCase())));
-    const invalid = fields.current.querySelectorAll<HTMLElement>('[aria-invalid="true"]');
-    for (const input of invalid) input.closest("details")?.setAttribute("open", "");
-    (invalid[0] ?? notice.current)?.focus();
+    (revealInvalid(fields.current) ?? notice.current)?.focus();
   }, [problem]);
 
   return (
@@ -71,6 +69,14 @@ export function Notices<F, Out extends Identified>({
       )}
     </>
   );
+}
+
+/** Expands every section with an invalid input, and returns the first such input. */
+export function revealInvalid(form: HTMLElement): HTMLElement | null {
+  for (const section of form.querySelectorAll("details")) {
+    if (section.querySelector('[aria-invalid="true"]')) section.open = true;
+  }
+  return form.querySelector('[aria-invalid="true"]');
 }
 
 function Conflicts<F, Out extends Identified>({

@@ -1,11 +1,17 @@
 import { expect, it } from "vitest";
-import { isCurrent, NAV, navFor } from "./nav";
+import { isCurrent, NAV, navFor, sectionsOf } from "./nav";
 
 const all = () => null;
 
 it("shows only what the server has", () => {
   const labels = navFor(new Set(), all).map((item) => item.label);
   expect(labels).toEqual(["Overview", "Timeline", "Reliability", "Jobs", "Executions", "Cluster"]);
+});
+
+it("opens a section at the first page that the user may see", () => {
+  const has = new Set(["keys", "secrets"]);
+  const settings = (refusal: () => string | null) => sectionsOf(navFor(has, refusal)).at(-1)?.path;
+  expect([settings(all), settings(() => "no")]).toEqual(["/keys", "/cluster"]);
 });
 
 it("shows admin pages only to admins", () => {

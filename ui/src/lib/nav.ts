@@ -1,46 +1,62 @@
 import { type Action, ALL_TAGS, type RequiredScope } from "./permissions";
 
+export type SectionName =
+  | "All namespaces"
+  | "Overview"
+  | "Incidents"
+  | "Jobs"
+  | "Executions"
+  | "Monitors"
+  | "Alerting"
+  | "Settings";
+
 export interface NavItem {
   path: string;
   label: string;
-  group: "Status" | "Workloads" | "Alerts" | "System";
+  /** The menu entry under which the page is a tab. */
+  section: SectionName;
   /** The shortcut key, pressed after `g`. */
   key: string;
   /** The server feature (`/api/v1/<feature>`) without which the item is hidden. */
   feature?: string;
   /** The permission without which the item is hidden. */
   needs?: [Action, RequiredScope?];
-  /** The path of another section that has no item of its own and highlights this one. */
+  /** Another path, which has no item of its own and highlights this one. */
   includes?: string;
 }
 
-/** All sidebar items, in display order. */
+/** All pages, in display order. */
 export const NAV: readonly NavItem[] = [
-  { path: "/", label: "Overview", group: "Status", key: "o" },
-  { path: "/incidents", label: "Incidents", group: "Status", key: "i", feature: "incidents" },
-  { path: "/timeline", label: "Timeline", group: "Status", key: "t" },
-  { path: "/reliability", label: "Reliability", group: "Status", key: "y", includes: "/digests" },
-  { path: "/jobs", label: "Jobs", group: "Workloads", key: "j" },
-  { path: "/executions", label: "Executions", group: "Workloads", key: "e" },
-  { path: "/monitors", label: "Monitors", group: "Workloads", key: "m", feature: "monitors" },
-  { path: "/calendars", label: "Calendars", group: "Workloads", key: "b", feature: "calendars" },
-  { path: "/pools", label: "Pools", group: "Workloads", key: "p", feature: "pools" },
-  { path: "/runners", label: "Runners", group: "Workloads", key: "u", feature: "runners" },
+  { path: "/", label: "Overview", section: "Overview", key: "o", includes: "/start" },
+  { path: "/timeline", label: "Timeline", section: "Overview", key: "t" },
+  {
+    path: "/reliability",
+    label: "Reliability",
+    section: "Overview",
+    key: "y",
+    includes: "/digests",
+  },
+  { path: "/incidents", label: "Incidents", section: "Incidents", key: "i", feature: "incidents" },
+  { path: "/jobs", label: "Jobs", section: "Jobs", key: "j" },
+  { path: "/calendars", label: "Calendars", section: "Jobs", key: "b", feature: "calendars" },
+  { path: "/pools", label: "Pools", section: "Jobs", key: "p", feature: "pools" },
+  { path: "/runners", label: "Runners", section: "Jobs", key: "u", feature: "runners" },
+  { path: "/executions", label: "Executions", section: "Executions", key: "e" },
+  { path: "/monitors", label: "Monitors", section: "Monitors", key: "m", feature: "monitors" },
   {
     path: "/channels",
     label: "Channels",
-    group: "Alerts",
+    section: "Alerting",
     key: "h",
     feature: "channels",
     includes: "/boards",
   },
-  { path: "/rules", label: "Rules", group: "Alerts", key: "r", feature: "rules" },
-  { path: "/silences", label: "Silences", group: "Alerts", key: "q", feature: "silences" },
-  { path: "/cluster", label: "Cluster", group: "System", key: "c" },
+  { path: "/rules", label: "Rules", section: "Alerting", key: "r", feature: "rules" },
+  { path: "/silences", label: "Silences", section: "Alerting", key: "q", feature: "silences" },
   {
     path: "/keys",
     label: "API keys",
-    group: "System",
+    section: "Settings",
     key: "k",
     feature: "keys",
     needs: ["admin"],
@@ -48,7 +64,7 @@ export const NAV: readonly NavItem[] = [
   {
     path: "/secrets",
     label: "Secrets",
-    group: "System",
+    section: "Settings",
     key: "s",
     feature: "secrets",
     needs: ["define", ALL_TAGS],
@@ -56,34 +72,56 @@ export const NAV: readonly NavItem[] = [
   {
     path: "/credentials",
     label: "Credentials",
-    group: "System",
+    section: "Settings",
     key: "d",
     feature: "credentials",
     needs: ["define", ALL_TAGS],
   },
-  { path: "/limits", label: "Limits", group: "System", key: "x", feature: "limits" },
+  { path: "/cluster", label: "Cluster", section: "Settings", key: "c" },
+  { path: "/limits", label: "Limits", section: "Settings", key: "x", feature: "limits" },
   {
     path: "/audit",
     label: "Audit log",
-    group: "System",
+    section: "Settings",
     key: "l",
     feature: "audit",
     needs: ["admin", ALL_TAGS],
   },
 ];
 
-/** The first sidebar item for users who can access several namespaces. */
+/** The first menu entry for users who can access several namespaces. */
 export const ALL_NAMESPACES: NavItem = {
   path: "/namespaces",
   label: "All namespaces",
-  group: "Status",
+  section: "All namespaces",
   key: "a",
 };
 
 /** Whether the page at `pathname` belongs to the item. */
 export function isCurrent(item: NavItem, pathname: string): boolean {
-  const section = `/${pathname.split("/")[1] ?? ""}`;
-  return section === item.path || section === item.includes;
+  const root = `/${pathname.split("/")[1] ?? ""}`;
+  return root === item.path || root === item.includes;
+}
+
+/** An entry of the menu. It opens the first of its pages. */
+export interface NavSection {
+  name: SectionName;
+  path: string;
+  items: NavItem[];
+}
+
+export function sectionsOf(items: readonly NavItem[]): NavSection[] {
+  const sections = new Map<SectionName, NavSection>();
+  for (const item of items) {
+    const section = sections.get(item.section) ?? {
+      name: item.section,
+      path: item.path,
+      items: [],
+    };
+    section.items.push(item);
+    sections.set(item.section, section);
+  }
+  return [...sections.values()];
 }
 
 /** The server features for which this UI has a page. */
@@ -103,7 +141,7 @@ const FEATURES_WITH_PAGE = new Set([
   "audit",
 ]);
 
-/** The sidebar items that the server's features and the user's permissions allow. */
+/** The pages that the server's features and the user's permissions allow. */
 export function navFor(
   features: ReadonlySet<string>,
   refusal: (action: Action, scope?: RequiredScope) => string | null,

@@ -112,7 +112,7 @@ export function summarizeStatus(status: StatusInput): StatusSummary {
     return {
       tone: "quiet",
       title: "No jobs or monitors yet",
-      detail: "Create a job or a monitor to get started.",
+      detail: "Choose how to start. Each way ends with a test alert.",
     };
   }
   if (jobCount > 0 && status.jobs.active === 0) {

@@ -1,46 +1,41 @@
 import { TextInput } from "@mantine/core";
-import { Section } from "../forms";
-import type { MonitorEditor } from "./form";
+import { Advanced } from "../forms";
+import { type MonitorEditor, NEW_MONITOR } from "./form";
 
-/** The inputs that decide when a monitor is down. */
+const CONDITIONS = ["longest_run", "stale_after", "failures", "misses"] as const;
+
+/** The inputs that decide when a monitor is down; collapsed unless one is set. */
 export function AlertConditionFields({ editor }: { editor: MonitorEditor }) {
   const { scheduled } = editor.form;
+  const used = CONDITIONS.some((field) => editor.form[field] !== NEW_MONITOR[field]);
   return (
-    <Section title="Alert conditions">
-      {scheduled && (
-        <TextInput
-          label="Grace period"
-          description="How late a run may be."
-          placeholder="10% of the interval"
-          {...editor.input("grace", 4)}
-        />
-      )}
+    <Advanced title="Alert conditions" summary="Durations and thresholds" open={used}>
       <TextInput
         label="Maximum duration"
         description="From start to finish."
         placeholder="Until the next run"
-        {...editor.input("longest_run", 4)}
+        {...editor.input("longest_run")}
       />
       <TextInput
         label="Heartbeat timeout"
         description="For runs that send heartbeats."
         placeholder="10m"
-        {...editor.input("stale_after", 4)}
+        {...editor.input("stale_after")}
       />
       <TextInput
         label="Failure threshold"
         description="Consecutive failed runs."
         inputMode="numeric"
-        {...editor.input("failures", 4)}
+        {...editor.input("failures")}
       />
       {scheduled && (
         <TextInput
           label="Missed run threshold"
           description="Consecutive missed runs."
           inputMode="numeric"
-          {...editor.input("misses", 4)}
+          {...editor.input("misses")}
         />
       )}
-    </Section>
+    </Advanced>
   );
 }

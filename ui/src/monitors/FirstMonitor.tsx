@@ -20,7 +20,7 @@ export function FirstMonitor() {
         <Guarded reason={refusal("define")}>
           {(disabled) => (
             <LinkButton
-              to="/monitors/new"
+              to="/start/monitor"
               leftSection={<IconPlus size={15} aria-hidden="true" />}
               disabled={disabled}
             >

@@ -8,7 +8,11 @@ export function SuccessCriteriaFields({ editor }: { editor: MonitorEditor }) {
   const { form, set } = editor;
   const defaultLabel = form.success_keywords.length ? UNMATCHED.fail : UNMATCHED.succeed;
   return (
-    <Advanced title="Success criteria" open={SUCCESS_CRITERIA.some((field) => form[field].length)}>
+    <Advanced
+      title="Success criteria"
+      summary="Exit codes and keywords"
+      open={form.ignore_keywords || SUCCESS_CRITERIA.some((field) => form[field].length)}
+    >
       <TextInput
         label="Success codes"
         description="Exit codes besides 0, such as 1, 24."

@@ -2,6 +2,7 @@ import { type ContactForm, contactForm, linksOf } from "../alerts/contact";
 import type { MonitorIn, MonitorOut } from "../api/schema";
 import type { Editor, Resource } from "../forms";
 import { fromCron } from "../lib/cron";
+import { jsonEqual } from "../lib/definition";
 import { type JobForm, NEW_JOB, scheduleForm, scheduleFrom } from "../lib/form";
 import { type AdvancedSetting, mapAdvancedSettings } from "./advancedSettings";
 import { monitorPath } from "./paths";
@@ -71,7 +72,7 @@ export const NEW_MONITOR: MonitorForm = {
   description: "",
   tags: [],
   scheduled: true,
-  schedule: { ...NEW_JOB.schedule, cron: "0 2 * * *" },
+  schedule: { ...NEW_JOB.schedule, kind: "cron", cron: "0 2 * * *" },
   grace: "",
   longest_run: "",
   stale_after: "",
@@ -93,6 +94,15 @@ export const NEW_MONITOR: MonitorForm = {
   post_only: false,
   resume_on_report: false,
 };
+
+const ALWAYS_SHOWN = new Set(["name", "scheduled", "schedule", "grace"]);
+
+/** Whether any of the inputs that a new monitor hides differs from its default. */
+export function usesMoreOptions(form: MonitorForm): boolean {
+  return (Object.keys(form) as (keyof MonitorForm)[]).some(
+    (field) => !ALWAYS_SHOWN.has(field) && !jsonEqual(form[field], NEW_MONITOR[field]),
+  );
+}
 
 /** The initial form values for an existing monitor. */
 export function monitorToForm(monitor: MonitorOut): MonitorForm {

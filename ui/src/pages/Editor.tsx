@@ -26,7 +26,7 @@ import { describeRetention } from "../lib/retention";
 import { JobRehearsal } from "../rehearsal/JobRehearsal";
 import { TARGETS } from "../targets";
 
-export default function EditorPage() {
+export default function EditorPage({ onSaved }: { onSaved?: (job: JobOut) => void }) {
   const { ref } = useParams();
   const [params] = useSearchParams();
   const original = ref ? undefined : (params.get("from") ?? undefined);
@@ -34,6 +34,7 @@ export default function EditorPage() {
   return (
     <EditResource
       resource={JOB}
+      onSaved={onSaved}
       name={ref ?? original}
       blank={parent ? newChildForm(parent) : NEW_JOB}
       variant={parent}

@@ -69,6 +69,9 @@ export default function Jobs() {
           >
             Copy…
           </Button>
+          <LinkButton variant="default" to="/start/import" visibleFrom="xs">
+            Import
+          </LinkButton>
           <Guarded reason={refusal("define")}>
             {(disabled) => (
               <LinkButton

@@ -1,6 +1,7 @@
 import { useInfiniteQuery, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useEffect, useMemo } from "react";
 import { useParams } from "react-router";
+import { DeliveryWarning } from "../alerts/DeliveryWarning";
 import { SubjectSilences } from "../alerts/Silenced";
 import { ApiError } from "../api/problem";
 import { bandsQuery } from "../api/queries";
@@ -70,6 +71,7 @@ function MonitorView({ monitor }: { monitor: MonitorOut }) {
       <SubjectSilences kind="monitor" id={monitor.id} />
       <div className="grid">
         <MonitorState monitor={monitor} />
+        {first && <DeliveryWarning />}
         <div className="grid cols-main">
           <div className="grid">
             {first && <Snippets monitor={monitor} />}

@@ -1,24 +1,34 @@
-import { TagsInput, Textarea, TextInput } from "@mantine/core";
+import { Button, TagsInput, Textarea, TextInput } from "@mantine/core";
 import { useParams, useSearchParams } from "react-router";
+import type { MonitorOut } from "../api/schema";
 import { Panel } from "../components/Panel";
-import { Segments } from "../components/Segments";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
 import { ScheduleFields } from "../editor/ScheduleFields";
-import { EditResource, FormPage, NameInput, Section } from "../forms";
+import { Advanced, EditResource, FormPage, NameInput, Section } from "../forms";
 import { scheduleFrom } from "../lib/form";
 import { AdvancedFields } from "../monitors/AdvancedFields";
 import { AlertConditionFields } from "../monitors/AlertConditionFields";
-import { MONITOR, type MonitorEditor, NEW_MONITOR } from "../monitors/form";
+import { MONITOR, type MonitorEditor, NEW_MONITOR, usesMoreOptions } from "../monitors/form";
 import { NotificationFields } from "../monitors/NotificationFields";
 import { SuccessCriteriaFields } from "../monitors/SuccessCriteriaFields";
 import "../monitors/monitors.css";
 
-export default function MonitorEditorPage() {
+export default function MonitorEditorPage({
+  onSaved,
+}: {
+  onSaved?: (monitor: MonitorOut) => void;
+}) {
   const { ref } = useParams();
   const [params] = useSearchParams();
   const original = ref ? undefined : (params.get("from") ?? undefined);
   return (
-    <EditResource resource={MONITOR} name={ref ?? original} blank={NEW_MONITOR} copy={!!original}>
+    <EditResource
+      resource={MONITOR}
+      name={ref ?? original}
+      blank={NEW_MONITOR}
+      copy={!!original}
+      onSaved={onSaved}
+    >
       {(editor) => <MonitorForm editor={editor} title={original && `Duplicate ${original}`} />}
     </EditResource>
   );
@@ -27,6 +37,7 @@ export default function MonitorEditorPage() {
 function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string }) {
   const { form, set } = editor;
   const preview = useSchedulePreview(scheduleFrom(form));
+  const defaultGrace = preview.data?.monitor_grace;
   return (
     <FormPage
       editor={editor}
@@ -48,39 +59,66 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
     >
       <Section>
         <NameInput editor={editor} renames withAsterisk placeholder="nightly-backup" />
-        <TextInput label="Title" description="Optional display name." {...editor.input("title")} />
-        <Textarea label="Description" autosize minRows={1} {...editor.input("description")} />
-        <TagsInput label="Tags" {...editor.list("tags")} />
       </Section>
-      <Section title="Schedule" description="A missed run raises an alert." plain>
-        <div className="choice">
-          <Segments
-            label="Scheduling"
-            data={[
-              { value: "scheduled", label: "On a schedule" },
-              { value: "any", label: "No schedule" },
-            ]}
-            value={form.scheduled ? "scheduled" : "any"}
-            onChange={(value) => set({ scheduled: value === "scheduled" })}
-          />
-        </div>
-        {form.scheduled ? (
+      <Section title="Schedule" plain>
+        <p>
+          {form.scheduled
+            ? "When the job runs, in its machine's time zone."
+            : "Only failures and runs that take too long raise an alert."}
+          <Button
+            variant="default"
+            size="compact-xs"
+            ml={6}
+            onClick={() => set({ scheduled: !form.scheduled })}
+          >
+            {form.scheduled ? "Use no schedule" : "Use a schedule"}
+          </Button>
+        </p>
+        {form.scheduled && (
           <ScheduleFields
             subject="monitor"
             value={form.schedule}
             onChange={(change) => set({ schedule: { ...form.schedule, ...change } })}
             errors={withPreviewErrors(editor.errors, preview, true)}
           />
-        ) : (
-          <span className="dim">Only failures and runs that take too long raise an alert.</span>
         )}
       </Section>
-      <AlertConditionFields editor={editor} />
-      <Section title="Notifications" plain>
-        <NotificationFields form={form} set={set} errors={editor.errors} />
-      </Section>
-      <SuccessCriteriaFields editor={editor} />
-      <AdvancedFields editor={editor} />
+      {form.scheduled && (
+        <Section>
+          <TextInput
+            label="Grace period"
+            description="How late a run may be before you are alerted."
+            placeholder={defaultGrace ? `${defaultGrace} (default)` : "Default"}
+            {...editor.input("grace")}
+          />
+        </Section>
+      )}
+      <Advanced
+        title="More options"
+        summary="Tags, thresholds, channels"
+        open={usesMoreOptions(form)}
+      >
+        <TextInput label="Title" description="Optional display name." {...editor.input("title")} />
+        <TagsInput
+          label="Tags"
+          description="For filters and alert rules."
+          {...editor.list("tags")}
+        />
+        <Textarea label="Description" autosize minRows={1} {...editor.input("description", 12)} />
+        <AlertConditionFields editor={editor} />
+        <Advanced
+          title="Notifications"
+          summary={form.channels.join(", ") || "Rules and default channels"}
+          open={Boolean(
+            form.channels.length || form.parent || form.mention || form.owner || form.links.length,
+          )}
+          plain
+        >
+          <NotificationFields form={form} set={set} errors={editor.errors} />
+        </Advanced>
+        <SuccessCriteriaFields editor={editor} />
+        <AdvancedFields editor={editor} />
+      </Advanced>
     </FormPage>
   );
 }

@@ -42,6 +42,9 @@ export default function Monitors() {
           {all === undefined ? "" : `${filtered ? "Filtered from " : ""}${count(all, "monitor")}`}
         </span>
         <div className="actions">
+          <LinkButton variant="default" to="/start/import">
+            Import
+          </LinkButton>
           <Guarded reason={refusal("define")}>
             {(disabled) => (
               <LinkButton

@@ -44,7 +44,7 @@ export default function NewChannel() {
   );
 }
 
-function Kinds({
+export function Kinds({
   kinds,
   choose,
 }: {

@@ -32,7 +32,7 @@ import { LIST_LENGTH, NextRuns, Nodes, SKIPPED_RUNS_PATH, SkippedRuns } from "..
 import { MonitorCounts } from "../overview/MonitorCounts";
 import { collectProblems } from "../overview/problems";
 
-const FirstSteps = lazy(() => import("../overview/FirstSteps"));
+const StartCards = lazy(() => import("../start/StartCards"));
 
 const WINDOWS = ["1h", "6h", "24h", "7d"] as const;
 
@@ -132,7 +132,7 @@ export default function Overview() {
 
       {empty ? (
         <Suspense fallback={null}>
-          <FirstSteps />
+          <StartCards />
         </Suspense>
       ) : (
         <>

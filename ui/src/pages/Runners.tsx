@@ -39,6 +39,7 @@ export default function Runners() {
   const refused = refusal("admin", ALL_TAGS);
   const [params, change] = useUrlState();
   const editing = params.get("edit") ?? undefined;
+  const adding = params.has("new") || params.has("setup");
   const close = () => change({ edit: null, new: null, setup: null });
   const [newKey, setNewKey] = useState<RunnerKey | null>(null);
   const mutationHandlers = {
@@ -105,19 +106,12 @@ export default function Runners() {
         <div className="actions">
           <Guarded reason={refused}>
             {(disabled) => (
-              <Button variant="default" disabled={disabled} onClick={() => change({ new: "1" })}>
-                New runner
-              </Button>
-            )}
-          </Guarded>
-          <Guarded reason={refused}>
-            {(disabled) => (
               <Button
                 disabled={disabled}
                 onClick={() => change({ setup: "1" })}
                 leftSection={<IconPlus size={15} aria-hidden="true" />}
               >
-                Set up hosts
+                Add runners
               </Button>
             )}
           </Guarded>
@@ -168,9 +162,11 @@ export default function Runners() {
         )}
       </ScrollX>
       <Modal
-        opened={editing !== undefined || params.has("new")}
+        opened={editing !== undefined || adding}
+        size={editing ? undefined : "lg"}
         onClose={close}
-        title={editing ? `Edit ${editing}` : "New runner"}
+        closeOnClickOutside={false}
+        title={editing ? `Edit ${editing}` : "Add runners"}
       >
         {(editing || params.has("new")) && (
           <RunnerForm
@@ -181,15 +177,9 @@ export default function Runners() {
             }}
           />
         )}
-      </Modal>
-      <Modal
-        opened={params.has("setup")}
-        size="lg"
-        onClose={close}
-        closeOnClickOutside={false}
-        title="Set up hosts"
-      >
-        {params.has("setup") && <HostSetup onDone={close} />}
+        {params.has("setup") && (
+          <HostSetup onDone={close} onRegisterByName={() => change({ setup: null, new: "1" })} />
+        )}
       </Modal>
       {newKey && <KeyDialog runner={newKey} onClose={() => setNewKey(null)} />}
     </>

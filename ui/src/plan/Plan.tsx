@@ -27,13 +27,20 @@ const ACTIONS = [
 ] as const;
 
 /** Shows the server's plan and its effect on scheduled times, applies it, and shows the results. */
-export function Plan({ proposal }: { proposal: Proposal }) {
+export function Plan({
+  proposal,
+  onApplied,
+}: {
+  proposal: Proposal;
+  onApplied?: (steps: readonly StepOut[]) => void;
+}) {
   const { steps, namespace, warnings } = proposal;
   const client = useQueryClient();
   const { refusal } = useSession();
   const apply = useMutation({
     mutationKey: APPLY_MUTATION_KEY,
     mutationFn: () => applyPlan(proposal),
+    onSuccess: (done) => onApplied?.(done),
     onSettled: () => {
       for (const key of [queryKeys.jobs, queryKeys.job, queryKeys.stats, MONITORS]) {
         void client.invalidateQueries({ queryKey: [key] });

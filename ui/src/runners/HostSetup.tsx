@@ -21,7 +21,13 @@ const LIFETIMES = [
 ];
 
 /** Creates an enrolment token, and then shows what to run on each host. */
-export function HostSetup({ onDone }: { onDone: () => void }) {
+export function HostSetup({
+  onDone,
+  onRegisterByName,
+}: {
+  onDone: () => void;
+  onRegisterByName: () => void;
+}) {
   const [labels, setLabels] = useState<string[]>([]);
   const [allowed, setAllowed] = useState(true);
   const [lifetime, setLifetime] = useState("1h");
@@ -78,6 +84,9 @@ export function HostSetup({ onDone }: { onDone: () => void }) {
         {create.error && <ErrorNote error={create.error} />}
         <Button type="submit" loading={create.isPending}>
           Create token
+        </Button>
+        <Button variant="subtle" color="gray" onClick={onRegisterByName}>
+          Register one runner by name instead
         </Button>
       </Stack>
     </form>

@@ -1,0 +1,260 @@
+import { Button, FileButton, Switch, Textarea, TextInput } from "@mantine/core";
+import { useIsMutating, useMutation } from "@tanstack/react-query";
+import { parse } from "lossless-json";
+import { useEffect, useRef, useState } from "react";
+import { send } from "../api/exact";
+import { ApiError } from "../api/problem";
+import type { ImportIn, ImportOut, StepOut } from "../api/schema";
+import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
+import { Guarded } from "../components/Guarded";
+import { Panel } from "../components/Panel";
+import { ZoneSelect } from "../editor/ZoneSelect";
+import { Advanced, Section } from "../forms";
+import { revealInvalid } from "../forms/Notices";
+import { errorsAt, optionalText } from "../lib/fields";
+import { LOCAL_ZONE } from "../lib/time";
+import { APPLY_MUTATION_KEY, Plan } from "../plan/Plan";
+import { requestPlan } from "../plan/requests";
+import { type Created, useProgress } from "./starts";
+
+const BLANK = {
+  text: "",
+  timezone: LOCAL_ZONE,
+  user_column: false,
+  base: "",
+  variables: "",
+  prefix: "",
+};
+type Form = typeof BLANK;
+
+const EXAMPLE = `*/5 * * * *  curl -fsS https://shop.example.com/cron/send-mails
+15 4 * * *   /opt/backup.sh`;
+
+const SECTIONS: Record<string, string> = {
+  jobs: "Job",
+  monitors: "Monitor",
+  credentials: "Credential",
+};
+const MAX_ROWS = 200;
+
+/** A crontab's rewritten lines need the CLI on the host. The next step has lines that do not. */
+const isRelevant = (note: string) => !note.startsWith("write instead:");
+
+function requestOf(form: Form): ImportIn {
+  const assignments = form.variables.split("\n").filter((line) => line.trim());
+  if (assignments.some((line) => !/^[^=]+=/.test(line))) {
+    const errors = [{ field: "variables", message: "write each as NAME=VALUE", code: "typo" }];
+    throw new ApiError(422, { errors });
+  }
+  return {
+    ...form,
+    base: optionalText(form.base),
+    prefix: optionalText(form.prefix),
+    variables: Object.fromEntries(assignments.map((line) => line.trim().split(/=(.*)/, 2))),
+  };
+}
+
+/** Converts pasted text on the server, and previews and applies the result. */
+export function FileImport() {
+  const { namespace, refusal } = useSession();
+  const [form, setForm] = useState(BLANK);
+  const element = useRef<HTMLFormElement>(null);
+  const applying = useIsMutating({ mutationKey: APPLY_MUTATION_KEY }) > 0;
+  const preview = useMutation({
+    mutationFn: async () => {
+      // Parsed without loss, so that the numbers in a request's body keep their digits.
+      const converted = parse(
+        await send("post", "/import:preview", { body: requestOf(form) }),
+      ) as ImportOut;
+      const proposal = converted.imported.length
+        ? await requestPlan(converted.resources, namespace)
+        : null;
+      return { converted, proposal };
+    },
+  });
+  const errors = preview.error instanceof ApiError ? preview.error.fields : [];
+  useEffect(() => {
+    if (preview.error && element.current) revealInvalid(element.current)?.focus();
+  }, [preview.error]);
+  const set = (change: Partial<Form>) => {
+    setForm((before) => ({ ...before, ...change }));
+    preview.reset();
+  };
+  const input = (field: "text" | "base" | "variables" | "prefix", span: number) => ({
+    style: { gridColumn: `span ${span}` },
+    value: form[field],
+    error: errorsAt(errors, field),
+    spellCheck: false,
+    onChange: (event: { currentTarget: { value: string } }) =>
+      set({ [field]: event.currentTarget.value }),
+  });
+  return (
+    <>
+      <form
+        ref={element}
+        className="panel"
+        inert={applying}
+        onSubmit={(event) => {
+          event.preventDefault();
+          preview.mutate();
+        }}
+      >
+        <Section>
+          <Textarea
+            label="Crontab or exported file"
+            description="Paste the output of crontab -l, or a file from Kubernetes, GitHub Actions, healthchecks.io, Vercel, App Engine, Cloud Scheduler, EventBridge, Dkron or Terraform. HTTP requests become jobs, and everything else is monitored."
+            placeholder={EXAMPLE}
+            classNames={{ input: "mono" }}
+            autosize
+            minRows={6}
+            maxRows={14}
+            {...input("text", 12)}
+          />
+          <ZoneSelect
+            span={6}
+            description="Of the machine that runs the crontab."
+            value={form.timezone}
+            error={errorsAt(errors, "timezone")}
+            onChange={(timezone) => set({ timezone })}
+          />
+          <Switch
+            style={{ gridColumn: "span 6", alignSelf: "end" }}
+            label="Lines name a user"
+            description="As in /etc/crontab and /etc/cron.d."
+            checked={form.user_column}
+            onChange={(event) => set({ user_column: event.currentTarget.checked })}
+          />
+        </Section>
+        <Advanced title="Base URL, prefix and variables">
+          <TextInput
+            label="Base URL"
+            description="For paths without a host (--base)."
+            placeholder="https://shop.example.com"
+            {...input("base", 6)}
+          />
+          <TextInput
+            label="Name prefix"
+            description="Keeps the names of two files apart (--prefix)."
+            {...input("prefix", 6)}
+          />
+          <Textarea
+            label="Variables"
+            description="One NAME=VALUE per line, for what the file refers to (--set)."
+            classNames={{ input: "mono" }}
+            autosize
+            minRows={2}
+            {...input("variables", 12)}
+          />
+        </Advanced>
+        <div className="editor-foot">
+          <Guarded reason={refusal("define")}>
+            {(disabled) => (
+              <Button
+                type="submit"
+                size="sm"
+                variant={preview.data ? "default" : "filled"}
+                disabled={disabled}
+                loading={preview.isPending}
+              >
+                Preview
+              </Button>
+            )}
+          </Guarded>
+          <FileButton onChange={async (file) => file && set({ text: await file.text() })}>
+            {(props) => (
+              <Button variant="default" size="sm" {...props}>
+                Choose a file
+              </Button>
+            )}
+          </FileButton>
+        </div>
+      </form>
+      {preview.error && errors.length === 0 && <ErrorNote error={preview.error} />}
+      {preview.data && <Preview {...preview.data} />}
+    </>
+  );
+}
+
+function Preview({
+  converted,
+  proposal,
+}: {
+  converted: ImportOut;
+  proposal: Awaited<ReturnType<typeof requestPlan>> | null;
+}) {
+  const { continueTo } = useProgress();
+  const [partial, setPartial] = useState<Created>();
+  const top = useRef<HTMLDivElement>(null);
+  useEffect(() => void top.current?.scrollIntoView({ block: "start" }), []);
+  const onApplied = (steps: readonly StepOut[]) => {
+    const saved = (kind: string) =>
+      steps.filter((step) => step.kind === kind && !step.error).map((step) => step.name);
+    const created = { jobs: saved("job"), monitors: saved("monitor") };
+    // Errors stay on the page until the user has read them.
+    if (!steps.some((step) => step.error)) continueTo("connect", created);
+    else if (created.jobs.length + created.monitors.length > 0) setPartial(created);
+  };
+  return (
+    <div ref={top} className="grid start-preview">
+      <Conversion converted={converted} />
+      {proposal && <Plan proposal={proposal} onApplied={onApplied} />}
+      {partial && (
+        <div className="start-actions">
+          <Button size="sm" onClick={() => continueTo("connect", partial)}>
+            Continue
+          </Button>
+        </div>
+      )}
+    </div>
+  );
+}
+
+/** What each entry of the file becomes, or why it is left out. */
+function Conversion({
+  converted: { format, imported, skipped, warnings },
+}: {
+  converted: ImportOut;
+}) {
+  return (
+    <Panel title="Conversion" aside={`Format: ${format}`}>
+      <div className="findings">
+        {imported.length === 0 && <strong className="tone-bad">Nothing can be imported.</strong>}
+        {imported.length + skipped.length === 0 && <span>Nothing in the text has a schedule.</span>}
+        {/* biome-ignore lint/a11y/noNoninteractiveTabindex: it must be scrollable with the keyboard */}
+        <ul tabIndex={0} aria-label="Entries" className="start-entries">
+          {skipped.slice(0, MAX_ROWS).map(({ location, reason }) => (
+            <li key={`${location} ${reason}`}>
+              <span className="tone-bad">Left out</span>
+              <div>
+                {location}
+                <div className="dim">{reason}</div>
+              </div>
+            </li>
+          ))}
+          {imported.slice(0, MAX_ROWS).map(({ section, name, location, notes }) => (
+            <li key={`${section}/${name}`}>
+              <span>{SECTIONS[section]}</span>
+              <div>
+                <strong>{name}</strong> <span className="dim">{location}</span>
+                {notes.filter(isRelevant).map((note) => (
+                  <div className="dim" key={note}>
+                    {note}
+                  </div>
+                ))}
+              </div>
+            </li>
+          ))}
+        </ul>
+        {Math.max(imported.length, skipped.length) > MAX_ROWS && (
+          <span className="dim">The list is cut after {MAX_ROWS} entries.</span>
+        )}
+        {warnings.map((warning) => (
+          <span className="tone-warn" key={warning}>
+            Warning: {warning}
+          </span>
+        ))}
+      </div>
+    </Panel>
+  );
+}

@@ -1,0 +1,121 @@
+import { Button } from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import { fetchJson } from "../api/client";
+import { useConnection, useSession } from "../api/session";
+import { Code } from "../components/Code";
+import { ErrorNote } from "../components/ErrorNote";
+import { Guarded } from "../components/Guarded";
+import { Section } from "../forms";
+import { BASE } from "../lib/base";
+import { count } from "../lib/text";
+import { sourcesQuery } from "../monitors/queries";
+import { StepStatus } from "./StepPage";
+import { useProgress } from "./starts";
+
+const INSTALL_CLIENT = "Install the Python client from Tocsin's checkout (pip install ./client).";
+
+/** How to connect each scheduler, by the `kind` that its adapter sends. */
+const ADAPTERS = {
+  kubernetes: {
+    entries: "CronJob",
+    instruction:
+      "Run this where your kubeconfig works, with Tocsin's kubernetes extra installed. With the Helm chart, set watcher.enabled=true instead.",
+    code: "tocsin watch kubernetes",
+    guide: "monitoring/kubernetes.md",
+  },
+  celery: {
+    entries: "periodic task",
+    instruction: `${INSTALL_CLIENT} Add this to the module that defines your app, and restart beat and the workers.`,
+    code: 'from tocsin_client import watch\n\nwatch(app, "celery")',
+    guide: "guides/celery.md",
+  },
+  apscheduler: {
+    entries: "job",
+    instruction: `${INSTALL_CLIENT} Add this where you create the scheduler, and restart your program.`,
+    code: 'from tocsin_client import watch\n\nwatch(scheduler, "apscheduler")',
+    guide: "guides/celery.md#apscheduler",
+  },
+};
+
+/** Creates a key for a scheduler's adapter, shows its one line, and waits for its inventory. */
+export function SourceSetup({ kind }: { kind: keyof typeof ADAPTERS }) {
+  const adapter = ADAPTERS[kind];
+  const { refusal } = useSession();
+  const { origin, namespace, key: needsKey } = useConnection();
+  const { continueTo } = useProgress();
+  const source = useQuery(sourcesQuery()).data?.items.find((source) => source.kind === kind);
+  const key = useMutation({
+    mutationFn: () =>
+      fetchJson<{ key: string }>("POST", "/api/v1/keys", {
+        name: kind,
+        role: "operator",
+        actions: ["ping"],
+        namespace,
+      }),
+  });
+  const variables = [
+    `export TOCSIN_SERVER=${origin}`,
+    needsKey ? `export TOCSIN_KEY=${key.data?.key ?? "…"}` : `export TOCSIN_NAMESPACE=${namespace}`,
+  ];
+  return (
+    <>
+      <div className="panel">
+        <Section
+          title="Set the environment"
+          description={
+            key.data
+              ? "The key is shown only once. It can only report runs."
+              : "Where to report, and with which key."
+          }
+          plain
+        >
+          <Code wrap text={variables.join("\n")} label="Environment variables" />
+          {needsKey && !key.data && (
+            <div className="start-actions" style={{ marginTop: 10 }}>
+              <Guarded reason={refusal("admin")}>
+                {(disabled) => (
+                  <Button disabled={disabled} loading={key.isPending} onClick={() => key.mutate()}>
+                    Create a key
+                  </Button>
+                )}
+              </Guarded>
+              {key.error && <ErrorNote error={key.error} />}
+            </div>
+          )}
+        </Section>
+        <Section title={`Monitor every ${adapter.entries}`} description={adapter.instruction} plain>
+          <Code wrap text={adapter.code} label="Code that connects the scheduler" />
+          <div style={{ marginTop: 10 }}>
+            <a
+              className="link"
+              href={`${BASE}/manual/docs/${adapter.guide}`}
+              target="_blank"
+              rel="noreferrer"
+            >
+              Read the guide
+            </a>
+          </div>
+        </Section>
+      </div>
+      <StepStatus done={source !== undefined}>
+        {source ? (
+          <>
+            <strong>{source.name} is connected,</strong> with{" "}
+            {count(source.entries, adapter.entries)}.
+          </>
+        ) : (
+          "Not connected yet. This page updates by itself, and you can continue without waiting."
+        )}
+      </StepStatus>
+      <div className="start-actions">
+        <Button
+          size="sm"
+          variant={source || key.data || !needsKey ? "filled" : "default"}
+          onClick={() => continueTo("alert", { source: source?.name ?? kind })}
+        >
+          Continue
+        </Button>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,54 @@
+import { useLocation, useNavigate, useParams } from "react-router";
+
+/** The three ways to begin. The first step is at `/start/NAME`, and the others are below it. */
+export const STARTS = {
+  job: {
+    title: "Run a job",
+    description: "Tocsin calls a URL or runs a command on a schedule, and retries it if it fails.",
+    steps: { create: "Create the job", alert: "Test the alert" },
+  },
+  monitor: {
+    title: "Monitor a job",
+    description: "Your cron job stays where it is. Tocsin alerts you if it fails or does not run.",
+    steps: { create: "Create the monitor", connect: "Connect your job", alert: "Test the alert" },
+  },
+  import: {
+    title: "Bring what you have",
+    description: "Paste a crontab or an export, or connect Kubernetes, Celery or APScheduler.",
+    steps: { create: "Import", connect: "Connect your jobs", alert: "Test the alert" },
+  },
+} as const;
+
+export type StartName = keyof typeof STARTS;
+
+/** The names of what the first step has created. */
+export interface Created {
+  jobs?: string[];
+  monitors?: string[];
+  source?: string;
+}
+
+/** What was created, and a way to continue. It is kept in the history, so it survives a reload. */
+export function useProgress() {
+  const { start } = useParams();
+  const navigate = useNavigate();
+  const created = (useLocation().state ?? {}) as Created;
+  return {
+    created,
+    /** A step that has created something is replaced, so that going back does not repeat it. */
+    continueTo: (step: "connect" | "alert", added?: Created) =>
+      void navigate(`/start/${start}/${step}`, { state: added ?? created, replace: !!added }),
+  };
+}
+
+/** The page that shows what was created. */
+export function destinationOf({ jobs = [], monitors = [], source }: Created) {
+  if (jobs.length + monitors.length === 1) {
+    const [name] = [...jobs, ...monitors];
+    return { to: `/${jobs.length ? "jobs" : "monitors"}/${name}`, label: `Open ${name}` };
+  }
+  if (jobs.length && !monitors.length) return { to: "/jobs", label: "Open jobs" };
+  if (source || (monitors.length && !jobs.length))
+    return { to: "/monitors", label: "Open monitors" };
+  return { to: "/", label: "Open the overview" };
+}
