@@ -4,7 +4,6 @@ A report or a delivery is owed its runs, so it is never refused for them. It act
 the link or the trigger URL, and that request is the one that is reviewed.
 """
 
-import asyncio
 from collections.abc import AsyncIterator, Iterable, Sequence
 from typing import Any, Protocol
 
@@ -25,6 +24,7 @@ from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.services.common.masking import masked_diff
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import may_maintain
@@ -37,9 +37,6 @@ from tocsin.store.port import (
     MonitorDefinitionStore,
 )
 from tocsin.store.port.documents import ResourceUser
-
-SLICE = 50
-"""Jobs that are reviewed before yielding to the event loop."""
 
 JOBS_PER_READ = 500
 
@@ -138,7 +135,8 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             entries += await self.review_trigger_source("job.link", after)
         if not affects_children(before, after):
             return entries
-        for old, new in trace_edit(after, await self._store.list_followers(after)):
+        edits = trace_edit(after, await self._store.list_followers(after))
+        async for old, new in cooperatively(edits):
             require_reach(self._scope, old, edit=True)
             if (schedule := new.spec.schedule) != old.spec.schedule and schedule not in checked:
                 checked.add(schedule)
@@ -147,8 +145,6 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                     raise self._limit_error(problem.field, old, problem.message)
             diff = masked_diff(spec_to_json(old.spec), spec_to_json(new.spec))
             entries.append(self._entry("job.update", _subject(old), _name(after), *diff))
-            if len(entries) % SLICE == 0:
-                await asyncio.sleep(0)
         return entries
 
     async def review_days(
@@ -168,10 +164,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                 # A job that is older than the limit must not block every edit of its calendar.
                 if problems and (new.shortest_gap() or 0) < (old.shortest_gap() or 0):
                     raise self._limit_error("", job, problems[0].message)
-                await asyncio.sleep(0)
             entries.append(self._entry("job.update", _subject(job), via))
-            if len(entries) % SLICE == 0:
-                await asyncio.sleep(0)
         for kind, name, _ in users:
             if kind == MONITOR and (found := await self._store.find_monitor(namespace, name)):
                 entries.append(self._entry("monitor.update", _subject(found.monitor), via))
@@ -194,7 +187,8 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         names = [user.name for user in users if user.kind == JOB]
         for start in range(0, len(names), JOBS_PER_READ):
             some = names[start : start + JOBS_PER_READ]
-            for job in (await self._store.find_jobs(self._scope.namespace, some)).values():
+            found = await self._store.find_jobs(self._scope.namespace, some)
+            async for job in cooperatively(found.values()):
                 yield job
 
     def _limit_error(self, field: str, job: Job, cause: str) -> InvalidInput:

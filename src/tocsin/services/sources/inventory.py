@@ -1,6 +1,5 @@
 """Makes a source's monitors match its entries."""
 
-import asyncio
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
@@ -22,6 +21,7 @@ from tocsin.domain.value import Json
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.inventories import Comparison, compare_inventory
 from tocsin.services.common.masking import masked_definition, masked_diff
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
@@ -34,9 +34,6 @@ from tocsin.store.port.sources import MonitorBatch
 
 BATCH = 200
 """Monitors in one transaction."""
-
-SLICE = 20
-"""Entries that are read before yielding to the event loop."""
 
 RETRY_AFTER = 40
 """Intervals after which entries with warnings are read again: the cause may be on the server."""
@@ -110,11 +107,9 @@ class InventoryWriter(AuditedService[InventoryStore]):
         wanted = await self._name_entries(entries)
         stored = await compare_monitors(self._store, self._source, wanted)
         calendars = await load_calendars(self._store, self._source.namespace)
-        for count, (name, sent) in enumerate(wanted.items(), 1):
+        async for name, sent in cooperatively(wanted.items()):
             await self._apply_entry(sent, stored.listed.get(name), calendars)
             await self._flush_if_full()
-            if count % SLICE == 0:
-                await asyncio.sleep(0)
         now = self._now()
         removed = [current.monitor for current in stored.unlisted]
         if entries:  # Otherwise the adapter has probably lost access to them.
@@ -144,12 +139,10 @@ class InventoryWriter(AuditedService[InventoryStore]):
 
     async def _name_entries(self, entries: Sequence[EntryIn]) -> dict[str, EntryIn]:
         wanted: dict[str, EntryIn] = {}
-        for count, sent in enumerate(entries, 1):
+        async for sent in cooperatively(entries):
             name = self.names[sent["key"]] = monitor_name(self._source.name, sent["key"])
             if wanted.setdefault(name, sent) is not sent:
                 self._warn(sent["key"], "is listed twice; only the first counts")
-            if count % BATCH == 0:
-                await asyncio.sleep(0)
         return wanted
 
     async def _apply_entry(
