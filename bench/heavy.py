@@ -121,8 +121,11 @@ class _Client:
         self._headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
 
     def send(self, method: str, path: str, body: bytes | None = None) -> int:
+        headers = self._headers
+        if method == "POST" and path.endswith(":batch"):  # The node then hashes the body.
+            headers = {**headers, "Idempotency-Key": str(time.monotonic_ns())}
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # It was refused early.
-            self._connection.request(method, path, body, self._headers)
+            self._connection.request(method, path, body, headers)
         response = self._connection.getresponse()
         while response.read(MIB):
             pass

@@ -9,8 +9,9 @@ from tests.support.build import NO_LIMITS, job, new_job
 from tests.support.stores import InMemory
 from tocsin.domain.errors import InvalidInput, StoreUnavailable
 from tocsin.group_commit import GroupCommit
-from tocsin.services.jobs.creation import MAX_JOBS_PER_COMMIT, make_job_writer
+from tocsin.services.jobs.creation import make_job_writer
 from tocsin.store.port import CreateOutcome, JobBatch, StorageLimits
+from tocsin.store.port.write_cost import MAX_WRITE_COST
 
 
 class Gate(InMemory):
@@ -109,9 +110,7 @@ async def test_a_group_is_bounded() -> None:
     tasks = await begun(commit, one("first"))
     many = [
         JobBatch(
-            jobs=[
-                new_job(job(f"{number}-{n}", id=job().id)) for n in range(MAX_JOBS_PER_COMMIT // 2)
-            ]
+            jobs=[new_job(job(f"{number}-{n}", id=job().id)) for n in range(MAX_WRITE_COST // 2)]
         )
         for number in range(3)
     ]
@@ -121,7 +120,7 @@ async def test_a_group_is_bounded() -> None:
     assert store.groups == [1, 2, 1]
 
 
-@pytest.mark.parametrize("size", [MAX_JOBS_PER_COMMIT, MAX_JOBS_PER_COMMIT + 1])
+@pytest.mark.parametrize("size", [MAX_WRITE_COST, MAX_WRITE_COST + 1])
 async def test_an_oversized_request_is_committed_alone(size: int) -> None:
     store = Gate()
     store.open_.set()

@@ -313,7 +313,8 @@ class Engine:
             )
         return tasks
 
-    async def _reorganize(self, _now: Millis) -> None:
+    async def _reorganize(self, now: Millis) -> None:
+        await self._store.finish_large_writes(now)
         await repeat_until_done(self._store.reorganize)
 
     async def _expire_executions(self, now: Millis) -> None:

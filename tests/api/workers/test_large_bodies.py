@@ -8,7 +8,9 @@ import pytest
 
 from tests.api.harness import JOBS
 from tests.api.resources.plans import API, job, send
+from tocsin.api.http.body import MAX_VALUES
 from tocsin.api.http.workers import MAX_BATCH_ITEM
+from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.store.port.documents import EncodedJson
 
 LARGE = {"target": {"url": "https://example.com/", "body": "x" * 250_000}}
@@ -42,6 +44,68 @@ async def test_the_node_does_not_decode_the_record_of_a_large_file_set(api, monk
     ]
     await api.ask("DELETE", url, status=204)
     await api.ask("GET", url, status=404)
+
+
+async def test_a_body_with_many_values_is_parsed_by_a_worker(api, monkeypatch):
+    monkeypatch.setattr("tocsin.api.http.body.reject_duplicate_keys", None)
+    many = [[]] * MAX_VALUES
+    dense = job("a", target={"url": "https://example.com/", "body": many})
+    await api.ask("POST", JOBS, json=dense, status=201)
+    await api.ask("PUT", f"{JOBS}:batch", json={"jobs": [dense]})
+    assert (await api.get(f"{JOBS}/a"))["target"]["body"] == many
+    await api.ask("POST", JOBS, content=orjson.dumps(many)[:-1], status=400)
+    deep = b"[" * 1_000 + orjson.dumps(many) + b"]" * 1_000
+    assert await api.problems("POST", JOBS, content=deep) == [("", "too_deep")]
+
+
+@pytest.mark.parametrize("route", ["plan", "apply", "jobs:compare", "jobs:batch"])
+async def test_the_node_loads_large_stored_jobs_a_few_at_a_time(api, monkeypatch, route):
+    names = [f"a{number}" for number in range(9)]
+    await api.ask("PUT", f"{JOBS}:batch", json={"jobs": [job(name, **LARGE) for name in names]})
+    loaded, find_jobs = [], api.store.find_jobs
+
+    async def observed(*arguments):
+        found = await find_jobs(*arguments)
+        loaded.append(len(found))
+        return found
+
+    monkeypatch.setattr(api.store, "find_jobs", observed)
+    body = {"jobs": list(map(job, names))}
+    method = "PUT" if route == "jobs:batch" else "POST"
+    await api.ask(method, f"{API}/{route}", json=body if ":" in route else {"resources": body})
+    assert sum(loaded) >= len(names)
+    assert max(loaded) == 4
+
+
+async def test_documents_that_do_not_fit_into_memory_are_not_loaded(api, monkeypatch):
+    async def measure(*_):
+        return 2**50
+
+    monkeypatch.setattr(api.store, "measure_documents", measure)
+    monkeypatch.setattr(api.store, "list_documents", None)
+    for path in ("export", "owners"):
+        response = await api.ask("GET", f"{API}/{path}", status=507)
+        assert "TOCSIN_MEMORY_LIMIT" in response.json()["detail"]
+
+
+async def test_jobs_with_parents_are_saved_in_smaller_transactions(api, monkeypatch):
+    await api.create(name="parent")
+    sizes, create_jobs = [], api.store.create_jobs
+
+    async def observed(jobs, **options):
+        sizes.append(len(jobs))
+        return await create_jobs(jobs, **options)
+
+    monkeypatch.setattr(api.store, "create_jobs", observed)
+    children = [job(f"a{number}", after=["parent"]) for number in range(140)]
+    await api.ask("PUT", f"{JOBS}:batch", json={"jobs": children})
+    assert sizes == [133, 7]
+
+
+async def test_the_fingerprint_of_a_batch_is_that_of_earlier_releases():
+    jobs = [{"b": 1, "a": {"d": [], "c": "é"}}, {}]
+    expected = IdempotencyKey.for_request("a", "b", "key", {"jobs": jobs})
+    assert await IdempotencyKey.for_batch("a", "b", "key", jobs) == expected
 
 
 async def test_a_large_job_is_not_cached(api):

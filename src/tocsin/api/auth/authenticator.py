@@ -125,6 +125,11 @@ def get_caller(request: Request) -> Caller:
     return caller
 
 
+def has_caller(request: Request) -> bool:
+    """Return whether a request is authenticated; one for a public route is not."""
+    return _CALLER in request.scope
+
+
 def get_caller_scope(request: Request) -> CallerScope:
     """Return a request's namespace and permissions."""
     return get_caller(request).scope

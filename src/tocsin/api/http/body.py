@@ -2,15 +2,18 @@
 
 import json
 from collections.abc import AsyncIterator, Iterator
+from functools import partial
 from typing import Any
 
 import orjson
 from starlette.requests import Request
 
+from tocsin.api.auth.authenticator import get_caller_scope, has_caller
 from tocsin.api.http.duplicate_keys import reject_duplicate_keys
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.json_errors import explain_json_error, locate_decode_error
+from tocsin.services.workers.pool import Offload
 
 _CLOSE = {"Connection": "close"}
 RAISE_LIMIT = "split it, or raise the server's limit (TOCSIN_MAX_BODY, TOCSIN_MAX_BATCH_BODY)"
@@ -20,6 +23,10 @@ NDJSON_TYPES = frozenset({"application/x-ndjson", "application/ndjson", "applica
 _Path = tuple[str | int, ...]
 
 _READ = "tocsin.body_read"
+
+SMALL_BODY = 1_048_576
+MAX_VALUES = 40_000
+"""The bytes and values of JSON that the node itself parses, in about 10 ms."""
 
 MAX_WALK = 200
 """Maximum depth searched for NUL characters."""
@@ -55,14 +62,40 @@ async def stream_bytes(request: Request, limit: int, *, remedy: str) -> AsyncIte
         yield chunk
 
 
-async def read_json(request: Request, limit: int, *, remedy: str = RAISE_LIMIT) -> Any:
-    """Read and parse a JSON body.
+async def read_json(
+    request: Request, limit: int, *, remedy: str = RAISE_LIMIT, urgent: bool = False
+) -> Any:
+    """Read and parse a JSON body. An ``urgent`` one, such as a result, never waits for a worker.
 
     Rejects other media types (415), oversized bodies (413), invalid JSON (400) and U+0000, which
     databases cannot store (422).
     """
     _check_media_type(request)
-    return parse_json(await read_bytes(request, limit, remedy=remedy))
+    raw = await read_bytes(request, limit, remedy=remedy)
+    return parse_json(raw) if urgent else await _parse_where_it_fits(request, raw)
+
+
+def is_quick_to_parse(raw: bytes) -> bool:
+    """Return whether the node can parse JSON itself. No other thread runs meanwhile."""
+    if len(raw) <= 2 * MAX_VALUES:
+        return True
+    return len(raw) <= SMALL_BODY and sum(map(raw.count, (b",", b"[", b"{"))) <= MAX_VALUES
+
+
+async def _parse_where_it_fits(request: Request, raw: bytes) -> Any:
+    if is_quick_to_parse(raw) or not has_caller(request):
+        return parse_json(raw)
+    offload: Offload = request.app.state.offload
+    return await offload(get_caller_scope(request), partial(_parse_in_worker, raw))
+
+
+def _parse_in_worker(raw: bytes) -> Any:
+    value = parse_json(raw)
+    try:
+        orjson.dumps(value)
+    except orjson.JSONEncodeError:  # No route accepts it, and it could not be pickled.
+        raise InvalidInput.of("", "is nested too deeply", "too_deep") from None
+    return value
 
 
 def stream_json(request: Request, limit: int, *, remedy: str = RAISE_LIMIT) -> AsyncIterator[bytes]:
@@ -77,7 +110,7 @@ async def read_optional_json(request: Request, limit: int) -> Any:
     if not raw.strip():
         return {}
     _check_media_type(request)
-    return parse_json(raw)
+    return await _parse_where_it_fits(request, raw)
 
 
 def parse_json(raw: bytes) -> Any:

@@ -11,13 +11,10 @@ from starlette.responses import Response
 
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import RAISE_LIMIT, parse_json, stream_json
+from tocsin.api.http.body import RAISE_LIMIT, SMALL_BODY, is_quick_to_parse, parse_json, stream_json
 from tocsin.api.http.responses import json_response
 from tocsin.domain.errors import InvalidInput
 from tocsin.services.workers.workspace import Workspace, run_in_turn, run_in_worker
-
-SMALL_BODY = 1_048_576
-"""The bytes of JSON that the node itself parses, in a few milliseconds."""
 
 MAX_BATCH_ITEM = 3 * 1_048_576
 """Bounds the validation of one job. The limits of a valid job's fields add up to less."""
@@ -53,12 +50,12 @@ async def read_batch(context: ApiContext, request: Request) -> AsyncIterator[Any
     chunks = stream_json(request, context.body_limits.batch)
     first: list[bytes] = []
     size = 0
-    while size <= SMALL_BODY:
-        if (chunk := await anext(chunks, None)) is None:
-            yield parse_json(b"".join(first))
-            return
+    while size <= SMALL_BODY and (chunk := await anext(chunks, None)) is not None:
         first.append(chunk)
         size += len(chunk)
+    if size <= SMALL_BODY and is_quick_to_parse(raw := b"".join(first)):
+        yield parse_json(raw)
+        return
     services, scope = context.services, get_caller_scope(request)
     async with services.workers.turn(scope) as turn:
         data = await run_in_turn(turn, services, scope, _parse_batch, _prepend(first, chunks))

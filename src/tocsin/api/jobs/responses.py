@@ -1,5 +1,6 @@
 """HTTP responses for jobs."""
 
+import asyncio
 from collections.abc import Mapping
 
 import orjson
@@ -15,6 +16,9 @@ from tocsin.api.jobs.render import job_json
 from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.store.port import JobView
+
+MAX_JOINED_ON_LOOP = 4 * 1_048_576
+"""A larger response is joined by a thread, which releases the GIL for it."""
 
 BATCH_SLICE = 20
 """Jobs serialized at once. So few stay in the CPU's cache."""
@@ -52,4 +56,7 @@ async def batch_response(
             views = again[start : start + BATCH_SLICE]  # They may have other parents by now.
             jobs = await hidden.conceal(list(map(job_json, views)))
         parts += (b"," * (start > 0), orjson.dumps(jobs)[1:-1])
-    return Response(b"".join((*parts, b"]}")), status, replay_headers(again is not None), JSON)
+    parts.append(b"]}")
+    is_large = sum(map(len, parts)) > MAX_JOINED_ON_LOOP
+    body = await asyncio.to_thread(b"".join, parts) if is_large else b"".join(parts)
+    return Response(body, status, replay_headers(again is not None), JSON)

@@ -9,11 +9,11 @@ from pydantic import Field
 
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import parse_json
+from tocsin.api.http.body import SMALL_BODY, parse_json
 from tocsin.api.http.conditional_requests import parse_if_match
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import page_schema
-from tocsin.api.http.workers import SMALL_BODY, respond_from_worker
+from tocsin.api.http.workers import respond_from_worker
 from tocsin.api.resources.documents import DocumentOut, add_document_routes, document_json
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.resources.owner_records import OwnerIn

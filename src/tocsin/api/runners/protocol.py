@@ -224,7 +224,7 @@ def _errors_json(report: ScheduleReport) -> list[dict[str, str]]:
 
 
 async def _read_body(request: Request, schema: type[T], limit: int = MAX_BODY) -> T:
-    return validate_input(schema, await read_json(request, limit))
+    return validate_input(schema, await read_json(request, limit, urgent=True))
 
 
 async def _cancel_on_disconnect(request: Request, work: Coroutine[Any, Any, T]) -> T:

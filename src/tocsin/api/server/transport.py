@@ -32,6 +32,8 @@ class CoalescingTransport:
 
     def write(self, data: bytes) -> None:
         """Buffer data, to be sent in the next event loop iteration or when the buffer is full."""
+        if len(data) > MAX_BUFFERED:
+            self._flush()  # Joining them would copy a response of many megabytes.
         if not self._buffer:
             self._loop.call_soon(self._flush)
         self._buffer.append(data)

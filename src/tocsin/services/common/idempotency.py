@@ -2,6 +2,7 @@
 
 import hashlib
 import re
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import orjson
@@ -9,6 +10,7 @@ import orjson
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
+from tocsin.services.common.pacing import cooperatively
 from tocsin.store.port import IdempotentRequest
 
 _KEY = re.compile(r"[\x21-\x7e]{1,255}")
@@ -34,16 +36,23 @@ class IdempotencyKey:
         """
         if key is None:
             return None
-        if not _KEY.fullmatch(key):
-            raise InvalidInput.of(
-                "Idempotency-Key", "must be 1 to 255 visible ASCII characters", "pattern"
-            )
-        try:
-            written = orjson.dumps(data, option=orjson.OPT_SORT_KEYS)
-        except orjson.JSONEncodeError:
-            raise InvalidInput.of("", "is nested too deeply", "too_deep") from None
-        digest = hashlib.blake2b(written, digest_size=16).hexdigest()
+        _require_valid_key(key)
+        digest = hashlib.blake2b(_encode(data), digest_size=16).hexdigest()
         return cls(namespace=namespace, operation=operation, key=key, fingerprint=digest)
+
+    @classmethod
+    async def for_batch(
+        cls, namespace: str, operation: str, key: str | None, jobs: Sequence[object]
+    ) -> "IdempotencyKey | None":
+        """Like ``for_request`` with ``{"jobs": jobs}``, and let other tasks run meanwhile."""
+        if key is None:
+            return None
+        _require_valid_key(key)
+        body = hashlib.blake2b(b'{"jobs":[', digest_size=16)
+        async for index, job in cooperatively(enumerate(jobs)):
+            body.update(b"," * (index > 0) + _encode(job))
+        body.update(b"]}")
+        return cls(namespace=namespace, operation=operation, key=key, fingerprint=body.hexdigest())
 
     def to_record(self, result: Json, now: Millis) -> IdempotentRequest:
         """Build the record that is stored so that a repeated request gets the same result."""
@@ -68,3 +77,17 @@ class IdempotencyKey:
                 code="idempotency_key_reused",
             )
         return [str(one) for one in stored.result] if isinstance(stored.result, list) else []
+
+
+def _require_valid_key(key: str) -> None:
+    if not _KEY.fullmatch(key):
+        raise InvalidInput.of(
+            "Idempotency-Key", "must be 1 to 255 visible ASCII characters", "pattern"
+        )
+
+
+def _encode(data: object) -> bytes:
+    try:
+        return orjson.dumps(data, option=orjson.OPT_SORT_KEYS)
+    except orjson.JSONEncodeError:
+        raise InvalidInput.of("", "is nested too deeply", "too_deep") from None

@@ -59,9 +59,7 @@ from tocsin.store.port import (
     StorageLimits,
 )
 from tocsin.store.port.documents import Document, DocumentKind
-
-MAX_JOBS_PER_COMMIT = 4_000
-"""Jobs per transaction, which blocks the engine; one request may exceed it."""
+from tocsin.store.port.write_cost import MAX_WRITE_COST, write_cost
 
 EnsureSigning: TypeAlias = Callable[[str], Awaitable[None]]
 """Creates a namespace's signing key if it is missing."""
@@ -123,6 +121,8 @@ class JobCreator(ScopedService):
         self._new_id = new_id
         self._namespace_limits = namespace_limits
         self._commit = make_job_writer(store, limits, namespace_limits)
+        self._commit_large = make_job_writer(store, limits, namespace_limits)
+        """A queue of their own, because large batches take seconds."""
         self._checking = asyncio.Lock()
         self._defaults = defaults
         self._max_batch = max_batch
@@ -154,7 +154,9 @@ class JobCreator(ScopedService):
     async def create_batch(self, data: object, key: str | None) -> SavedBatch:
         """Store new jobs, all or none; see ``JobService.create_batch``."""
         items = self.read_batch_items(data)
-        keyed = IdempotencyKey.for_request(self._scope.namespace, "jobs.create_batch", key, data)
+        keyed = await IdempotencyKey.for_batch(
+            self._scope.namespace, "jobs.create_batch", key, items
+        )
         now = self._now()
         # Validate one batch at a time, so that validation overlaps the previous write.
         async with self._checking:
@@ -411,9 +413,9 @@ class JobCreator(ScopedService):
         """Store new jobs; if the idempotency key was already used, return the original jobs."""
         await self._ensure_signing_key()
         request = None if keyed is None else keyed.to_record([new.job.id for new in new_jobs], now)
-        taken = await self._commit.submit(
-            JobBatch(jobs=new_jobs, request=request, audit=audit_entries)
-        )
+        batch = JobBatch(jobs=new_jobs, request=request, audit=audit_entries)
+        commit = self._commit if _batch_cost(batch) <= MAX_WRITE_COST else self._commit_large
+        taken = await commit.submit(batch)
         if taken is not None and keyed is not None:
             return await self._load_original_jobs(keyed, taken)
         self._publish_created(new_jobs)
@@ -496,4 +498,8 @@ def make_job_writer(
             current = dataclasses.replace(limits, max_jobs_by_namespace=own)
         return await store.create_job_batches(sets, limits=current)
 
-    return GroupCommit(write, max_size=MAX_JOBS_PER_COMMIT, size=lambda new: len(new.jobs))
+    return GroupCommit(write, max_size=MAX_WRITE_COST, size=_batch_cost)
+
+
+def _batch_cost(batch: JobBatch) -> int:
+    return sum(map(write_cost, batch.jobs))

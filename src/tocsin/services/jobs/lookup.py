@@ -94,6 +94,10 @@ class JobLookup(AuditedService[_StoreT_co]):
             if self._scope.can_see(job) and job.status is not JobStatus.DELETED
         }
 
+    async def measure(self, refs: Sequence[str]) -> dict[str, int]:
+        """Return the bytes that ``find_by_refs`` would load for each name or lowercase id."""
+        return await self._store.measure_jobs(self._scope.namespace, refs)
+
     async def page(self, query: JobQuery) -> Page[JobView]:
         """List a page of jobs, limited to the caller's scope."""
         return await self._store.list_jobs(

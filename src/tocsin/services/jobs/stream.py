@@ -21,6 +21,7 @@ from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.jobs.batches import BulkJobParser
 from tocsin.services.jobs.creation import JobCreator
 from tocsin.store.port import JobView, NewJob
+from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost, write_cost
 
 CLOCK_REFRESH: Millis = 500
 """How often the current time used for validation is refreshed."""
@@ -50,6 +51,14 @@ class StreamLine(Value, frozen=True, kw_only=True):
     number: int
     checked: JobOrError
     keyed: IdempotencyKey | None = None
+
+
+def _line_cost(line: StreamLine) -> int:
+    return write_cost(line.checked) if isinstance(line.checked, NewJob) else 0
+
+
+def _fail_valid_lines(lines: Sequence[StreamLine], failure: StoreError) -> list[Outcome]:
+    return [failure if isinstance(line.checked, NewJob) else line.checked for line in lines]
 
 
 class JobStream:
@@ -111,6 +120,15 @@ class JobStream:
 
     async def store(self, lines: Sequence[StreamLine]) -> Sequence[Outcome]:
         """Store the valid jobs and return each line's result or error, in order."""
+        outcomes: list[Outcome] = []
+        for part in divide_by_cost(lines, _line_cost, MAX_WRITE_COST):
+            stored = await self._store_part(part)
+            outcomes += stored
+            if failure := next((error for error in stored if isinstance(error, StoreError)), None):
+                return outcomes + _fail_valid_lines(lines[len(outcomes) :], failure)
+        return outcomes
+
+    async def _store_part(self, lines: Sequence[StreamLine]) -> Sequence[Outcome]:
         now = self._now()
         if self._key is None:
             fresh = [line.checked for line in lines if isinstance(line.checked, NewJob)]
@@ -118,9 +136,7 @@ class JobStream:
             if failure is None:
                 return [line.checked for line in lines]
             if isinstance(failure, StoreError):
-                return [
-                    failure if isinstance(line.checked, NewJob) else line.checked for line in lines
-                ]
+                return _fail_valid_lines(lines, failure)
         return await self._store_each(lines, now)
 
     async def _store_atomically(self, fresh: Sequence[NewJob], now: Millis) -> Exception | None:

@@ -22,11 +22,13 @@ from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.stream import StreamLine
 from tocsin.services.jobs.writer import job_fields
 from tocsin.store.port import NewJob
+from tocsin.store.port.write_cost import divide_by_cost
 
 CONCURRENCY = 16
 """Jobs that are compared, and changed where they differ, at the same time."""
 
-TRANSACTION_BYTES = 1_048_576
+LOADED_BYTES = 1_048_576
+"""The stored definitions that are in memory at once. They can take 20 times as much."""
 
 _ITEM_ERRORS = (InvalidInput, Forbidden, NotFound, Conflict, CapacityExceeded)
 _OPAQUE_FIELDS = frozenset({"target.body", "target.headers", "metadata"})
@@ -93,9 +95,12 @@ class JobUpserter:
         groups, cycles = await sort_parents_first(items)
         outcomes: dict[int, Outcome] = dict(cycles)
         seen: set[str] = set()
+        names = [(_item_name(item) or "").lower() for item in items]
+        sizes = await self._jobs.measure(names)
         for group in groups:
-            saved = await self._put_group([items[one] for one in group], seen, conditions, paused)
-            outcomes.update(zip(group, saved, strict=True))
+            for part in divide_by_cost(group, lambda at: sizes.get(names[at], 0), LOADED_BYTES):
+                saved = await self._put_group([items[at] for at in part], seen, conditions, paused)
+                outcomes.update(zip(part, saved, strict=True))
         return [outcomes[index] for index in range(len(items))]
 
     async def _put_group(
@@ -160,8 +165,7 @@ class JobUpserter:
         for start in range(0, len(numbered), BATCH_SLICE):
             lines += await stream.validate(numbered[start : start + BATCH_SLICE], self._generations)
             await asyncio.sleep(0)
-        parts = _divide([_pause_if_named(line, paused) for line in lines])
-        stored = [outcome for part in parts for outcome in await stream.store(part)]
+        stored = await stream.store([_pause_if_named(line, paused) for line in lines])
         outcomes: dict[int, Outcome] = {}
         for (index, data), outcome in zip(numbered, stored, strict=True):
             if isinstance(outcome, NewJob):
@@ -177,16 +181,6 @@ class JobUpserter:
                 assert isinstance(outcome, Exception)  # noqa: S101  # no key, so no replay
                 raise outcome
         return outcomes
-
-
-def _divide(lines: Sequence[StreamLine]) -> Iterator[Sequence[StreamLine]]:
-    """Cut lines into transactions for which a ping does not wait long."""
-    start = size = 0
-    for end, line in enumerate(lines, 1):
-        size += len(line.checked.written or "") if isinstance(line.checked, NewJob) else 0
-        if size >= TRANSACTION_BYTES or end == len(lines):
-            yield lines[start:end]
-            start, size = end, 0
 
 
 def _pause_if_named(line: StreamLine, names: Container[str]) -> StreamLine:

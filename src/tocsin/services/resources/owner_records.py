@@ -41,9 +41,8 @@ class OwnerService(DocumentService):
         return DocumentContent(data=EncodedJson(orjson.dumps({"owns": fields["owns"]}).decode()))
 
     async def stored_size(self) -> int:
-        """Return the size of the namespace's records as JSON, without decoding them."""
-        records = [document.data for document in await self.list()]
-        return sum(len(record.text) for record in records if isinstance(record, EncodedJson))
+        """Return the size of the namespace's records as JSON, without loading them."""
+        return await self._store.measure_documents(self._scope.namespace, self.kind)
 
     @override
     def audit_fields(self, document: Document) -> dict[str, Any]:

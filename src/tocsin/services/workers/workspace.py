@@ -15,6 +15,7 @@ from typing_extensions import override
 from tocsin.cluster.bus import Bus
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.domain.secrets.external_sources import SecretSource
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
@@ -25,12 +26,17 @@ from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.services.stats.timeline import TimelineService
 from tocsin.services.workers.main import call_node
 from tocsin.services.workers.pool import Turn
+from tocsin.store.port.write_cost import divide_by_cost
 
 P = ParamSpec("P")
 T = TypeVar("T")
 
 JOBS_PER_READ = 200
-"""Jobs that the node looks up at once, and so holds in memory."""
+BYTES_PER_READ = 1_048_576
+"""The stored jobs that the node decodes at once. They can then take 20 times that memory."""
+
+DOCUMENT_COPIES = 3
+"""The least memory that stored documents take, in the node and a worker, for each byte."""
 
 
 async def run_in_worker(
@@ -144,14 +150,19 @@ class _NodeStore:
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         return self._read_in_parts("find_jobs", names, namespace)
 
+    async def list_documents(self, namespace: str | None, *kinds: DocumentKind) -> object:
+        return self._ask(_list_documents, namespace, kinds)
+
     async def get_jobs(self, ids: Sequence[str]) -> dict[str, Job]:
         return self._read_in_parts("get_jobs", list(ids))
 
     def _read_in_parts(self, name: str, keys: Sequence[str], *arguments: str) -> dict[str, Job]:
         found: dict[str, Job] = {}
-        for start in range(0, len(keys), JOBS_PER_READ):
-            part = keys[start : start + JOBS_PER_READ]
-            found |= self._ask(_call_store, name, (*arguments, part), {})
+        start = 0
+        while part := keys[start : start + JOBS_PER_READ]:
+            count, jobs = self._ask(_read_first_jobs, name, arguments, part)
+            found |= jobs
+            start += count
         return found
 
 
@@ -227,6 +238,24 @@ async def _call_store(
     if "audit" in options:  # Only writes have it.
         host.turn.note_saving()
     return await getattr(host.services.factory.store, name)(*arguments, **options)
+
+
+async def _read_first_jobs(
+    host: _Host, name: str, arguments: Sequence[object], keys: Sequence[str]
+) -> tuple[int, object]:
+    """Look up as many keys as fit into one read; return their number and the jobs."""
+    if len(keys) > 1:
+        sizes = await host.services.factory.store.measure_jobs(host.namespace, keys)
+        keys = next(divide_by_cost(keys, lambda key: sizes.get(key, 0), BYTES_PER_READ))
+    return len(keys), await _call_store(host, name, (*arguments, keys), {})
+
+
+async def _list_documents(
+    host: _Host, namespace: str | None, kinds: Sequence[DocumentKind]
+) -> object:
+    store = host.services.factory.store
+    await _require_memory(host, DOCUMENT_COPIES * await store.measure_documents(namespace, *kinds))
+    return await store.list_documents(namespace, *kinds)
 
 
 async def _refresh_secrets(host: _Host, known: int) -> VaultContent | None:

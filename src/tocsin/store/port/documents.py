@@ -20,15 +20,28 @@ from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.kinds import DocumentKind as DocumentKind  # noqa: PLC0414  # re-exported
 from tocsin.domain.resources.references import Reference
 
+PART_LENGTH = 65_536
+"""Characters of a long text in one row. SQLite reads all of each row that a search passes."""
+
 
 class EncodedJson(Mapping[str, Json]):
     """An object that is decoded when it is first read, and is stored and pickled as its text.
 
     An owner's record can have 64 MB, and the node only passes it between the store and a worker.
+    It does so in parts, because no other thread runs while a text is copied.
     """
 
-    def __init__(self, text: str) -> None:
-        self.text = text
+    def __init__(self, *parts: str) -> None:
+        self.parts = [
+            part[start : start + PART_LENGTH]
+            for part in parts
+            for start in range(0, len(part), PART_LENGTH)
+        ]
+
+    @property
+    def text(self) -> str:
+        """The object as JSON."""
+        return "".join(self.parts)
 
     @cached_property
     def _value(self) -> dict[str, Json]:
@@ -48,7 +61,7 @@ class EncodedJson(Mapping[str, Json]):
 
     def __reduce__(self) -> tuple[object, ...]:
         """Pickle only the text."""
-        return EncodedJson, (self.text,)
+        return EncodedJson, tuple(self.parts)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -86,6 +99,9 @@ class DocumentStore(Protocol):
         self, namespace: str | None, *kinds: DocumentKind
     ) -> Sequence[Document]:
         """List documents of the given kinds, ordered by kind, namespace and name."""
+
+    async def measure_documents(self, namespace: str | None, *kinds: DocumentKind) -> int:
+        """Return roughly the length of the JSON that ``list_documents`` would load."""
 
     async def put_document(
         self, document: Document, *, if_version: int | None, audit: Sequence[AuditEntry] = ()

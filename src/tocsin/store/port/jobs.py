@@ -180,6 +180,9 @@ class JobStore(Protocol):
         changes nothing. Raises ``InvalidInput`` if names are taken or repeated (field
         ``jobs.<index>.name``, code ``name_taken``), and ``CapacityExceeded`` if the ``jobs``,
         ``namespace_jobs`` or ``bytes`` limit would be exceeded.
+
+        Jobs that together cost more than ``MAX_WRITE_COST`` may appear gradually, once it is
+        certain that all are stored.
         """
 
     async def create_job_batches(
@@ -205,6 +208,9 @@ class JobStore(Protocol):
 
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Return jobs keyed by name; unknown names are omitted."""
+
+    async def measure_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, int]:
+        """Return the bytes of each definition that a name or id refers to, without loading it."""
 
     async def list_jobs(self, query: JobQuery) -> Page[JobView]:
         """Return a page of jobs. One of large definitions ends early."""

@@ -158,6 +158,12 @@ class MaintenanceStore(MetadataReader, Protocol):
     async def reorganize(self) -> bool:
         """Do a short step of a migration that runs beside the nodes; return whether it did one."""
 
+    async def finish_large_writes(self, now: Millis) -> None:
+        """Clean up after writes in several transactions that a crash or an error has interrupted.
+
+        Inserts the rest of each batch of jobs that was committed, and deletes what was not.
+        """
+
     async def stats(
         self,
         *,

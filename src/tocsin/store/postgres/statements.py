@@ -12,6 +12,7 @@ from sqlalchemy import Connection
 from tocsin.domain.claims.misfire_and_overlap import LiveCounts, Timer
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
+from tocsin.store.port.write_cost import divide_by_cost
 from tocsin.store.postgres.arrays import array_literal, column_arrays
 from tocsin.store.postgres.copy_format import MIN_COPY_ROWS, encode_copy_rows
 from tocsin.store.postgres.queries import (
@@ -94,6 +95,10 @@ COMPRESSED_FROM = 2_000
 _CAPACITY_LOCK = 5_498_171_003_927_180
 """The advisory lock for adding jobs near a storage limit."""
 
+BYTES_PER_STATEMENT = 2_000_000
+"""Of definitions. No other thread runs while a statement's rows are encoded."""
+
+_SIZE = itemgetter(JOB_COLUMNS.index("size"))
 _NAME = itemgetter(JOB_COLUMNS.index("namespace"), JOB_COLUMNS.index("name"))
 
 _ATTEMPTS = -5
@@ -383,7 +388,8 @@ class PostgresStatements(PostgresReportStatements):
         in_order = sorted(rows, key=_NAME)
         try:
             with driver.transaction():
-                _insert_or_copy(driver, INSERT_JOBS, COPY_JOBS, in_order)
+                for part in divide_by_cost(in_order, _SIZE, BYTES_PER_STATEMENT):
+                    _insert_or_copy(driver, INSERT_JOBS, COPY_JOBS, part)
         except UniqueViolation:
             return False
         return True

@@ -1,11 +1,14 @@
 """The SQL store, composed from its mixins."""
 
+import asyncio
 from collections.abc import Callable
+from contextlib import suppress
 from typing import TypeVar
 
 from sqlalchemy import Connection
 from typing_extensions import override
 
+from tocsin.domain.errors import StoreError
 from tocsin.store.port import Store
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.access.store import SqlAccess
@@ -22,6 +25,7 @@ from tocsin.store.sql.dependencies.store import SqlDependencies
 from tocsin.store.sql.executions.finished_runs import finish_transaction
 from tocsin.store.sql.executions.store import SqlExecutions
 from tocsin.store.sql.hooks.store import SqlHooks
+from tocsin.store.sql.jobs.batch_lock import UnfinishedBatch
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.maintenance.store import SqlMaintenance
@@ -74,6 +78,7 @@ class SqlStore(
 
     def __init__(self, database: Database, statements: Statements) -> None:
         super().__init__(database, statements, JobCache(CACHED_JOBS, CACHED_FREQUENT_JOBS))
+        self._finishing = asyncio.Lock()
         self._on_alert_work: Callable[[], None] = lambda: None
         self._on_dependency_changes: Callable[[DependencyChanges], None] = lambda _: None
 
@@ -85,7 +90,11 @@ class SqlStore(
             changes = finish_transaction(tx, self._finish_dependency_work)
             return result, changes, tx.alerts.wake
 
-        result, changes, wake = await self._db.write(run, kind)
+        try:
+            result, changes, wake = await self._db.write(run, kind)
+        except UnfinishedBatch as unfinished:
+            await self._finish_batch(unfinished.namespace)
+            return await self._write(work, kind)
         if wake:
             self._on_alert_work()
         if changes is not None:
@@ -106,6 +115,8 @@ class SqlStore(
         try:
             self._cache.clear()
             await self._db.write(self._db.ensure_schema)
+            with suppress(StoreError):  # A node with a full disk must start, and tries again.
+                await self._finish_batches()
         except BaseException:
             await self.close()
             raise

@@ -16,8 +16,9 @@ from tocsin.domain.alerts.rules_and_silences import (
     Silence,
 )
 from tocsin.domain.schedule.zones import zone_offsets
-from tocsin.store.port.documents import Document, DocumentKind, EncodedJson
+from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.common.rows import load_json, sanitize_text
+from tocsin.store.sql.resources.large_documents import load_record
 from tocsin.store.sql.resources.tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -104,7 +105,9 @@ def load_documents(
             created_at=row.created_at,
             updated_at=row.updated_at,
             enabled=bool(row.enabled),
-            data=EncodedJson(row.data) if row.kind == DocumentKind.OWNER else load_json(row.data),
+            data=load_record(conn, row.data)
+            if row.kind == DocumentKind.OWNER
+            else load_json(row.data),
             sealed=row.sealed,
         )
         for row in conn.execute(query)

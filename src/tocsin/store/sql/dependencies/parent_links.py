@@ -1,6 +1,7 @@
 """The links from jobs to their parents."""
 
 from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Set as AbstractSet
 from typing import Any
 
 from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, update
@@ -163,7 +164,10 @@ class ParentLinks:
         if rows:
             conn.execute(job_parents.insert(), rows)
         added = [row for row in rows if row["parent_id"] not in before[row["job_id"]]]
-        self._reject_cycles({row["job_id"] for row in added if row["kind"] == SubjectKind.JOB})
+        linked = {row["job_id"] for row in added if row["kind"] == SubjectKind.JOB}
+        # No older job can have a new one as its parent yet.
+        are_new = all(job.version == 1 for job in children)
+        self._reject_cycles(linked, before.keys() if are_new else None)
         former = {parent_id for links in before.values() for parent_id in links}
         for parent_id in sorted(former - {row["parent_id"] for row in rows}):
             if not has_children(conn, parent_id):
@@ -211,7 +215,7 @@ class ParentLinks:
                 )
         return rows
 
-    def _reject_cycles(self, job_ids: Collection[str]) -> None:
+    def _reject_cycles(self, job_ids: Collection[str], within: AbstractSet[str] | None) -> None:
         # Only a job with children can be part of a cycle.
         suspects = [job_id for job_id in sorted(job_ids) if has_children(self._conn, job_id)]
         parents: dict[str, list[str]] = {}
@@ -222,6 +226,8 @@ class ParentLinks:
             for row in rows:
                 parents[row.job_id].append(row.parent_id)
             level = {row.parent_id for row in rows} - parents.keys()
+            if within is not None:
+                level &= within
         if any(find_cycle(job_id, parents) for job_id in suspects):
             raise cycle_error()
 

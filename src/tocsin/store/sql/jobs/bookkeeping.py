@@ -1,7 +1,7 @@
 """Bookkeeping for new and changed jobs: capacity, names, tags, timers and counters."""
 
-from collections import Counter
-from collections.abc import Iterable, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 
 from sqlalchemy import Connection, bindparam, delete, select, text
@@ -12,7 +12,7 @@ from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.store.port import NewJob, StorageLimits
 from tocsin.store.port.jobs import name_taken_problem
 from tocsin.store.sql.calendars.stale_copies import require_current_calendars
-from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import (
     JOB_COLUMNS,
     Row,
@@ -27,13 +27,18 @@ from tocsin.store.sql.jobs.tables import NOT_DELETED, job_capabilities, jobs
 from tocsin.store.sql.stats import counters
 
 _DELETE_CAPABILITY = delete(job_capabilities).filter_by(job_id=bindparam("job_id"))
+_NAMES = select(jobs.c.name).where(
+    jobs.c.namespace == bindparam("namespace"),
+    jobs.c.name.in_(bindparam("names", expanding=True)),
+    text(NOT_DELETED),
+)
 
 SIZE = JOB_COLUMNS.index("size")
 """The index of the definition size in a job row."""
 
 
-def insert_related_rows(tx: Transaction, new: Sequence[NewJob], rows: Sequence[Row]) -> None:
-    """Store the tags, capabilities, timers and counters of newly inserted jobs."""
+def insert_related_rows(tx: Transaction, new: Sequence[NewJob]) -> None:
+    """Store the tags, capabilities and timers of newly inserted jobs."""
     conn = tx.conn
     require_current_calendars(conn, ((one.job.namespace, one.job.spec.schedule) for one in new))
     tags = [(tag, one.job.id) for one in new for tag in storable_job_tags(one.job.spec)]
@@ -45,10 +50,14 @@ def insert_related_rows(tx: Transaction, new: Sequence[NewJob], rows: Sequence[R
     first = [timer_row(one.timer) for one in new if one.timer is not None]
     if first:
         tx.statements.insert_timers(conn, first)
+
+
+def count_new_jobs(tx: Transaction, new: Sequence[NewJob], rows: Sequence[Row]) -> None:
+    """Add newly inserted jobs to the counters."""
     added = (
         (one.job.status, row[SIZE], one.job.namespace) for one, row in zip(new, rows, strict=True)
     )
-    tx.statements.add_to_counters(conn, counters.compute_deltas((), added))
+    tx.statements.add_to_counters(tx.conn, counters.compute_deltas((), added))
 
 
 def add_required_capabilities(conn: Connection, new: Sequence[Job]) -> None:
@@ -78,18 +87,20 @@ def reject_taken_names(conn: Connection, new: Sequence[NewJob]) -> None:
 
 def find_taken_names(conn: Connection, new: Sequence[NewJob]) -> set[tuple[str, str]]:
     """Return the (namespace, name) pairs that stored jobs already use."""
-    names = [(one.job.namespace, one.job.name) for one in new]
-    taken: set[tuple[str, str]] = set()
-    for start in range(0, len(names), CHUNK):
-        found = conn.execute(
-            select(jobs.c.namespace, jobs.c.name).where(
-                jobs.c.namespace.in_({namespace for namespace, _ in names}),
-                jobs.c.name.in_([name for _, name in names[start : start + CHUNK]]),
-                text(NOT_DELETED),
-            )
-        )
-        taken.update((namespace, name) for namespace, name in found)
-    return taken
+    names: dict[str, list[str]] = defaultdict(list)
+    for one in new:
+        names[one.job.namespace].append(one.job.name)
+    return {
+        (namespace, name)
+        for namespace, own in names.items()
+        for name in find_job_names(conn, namespace, own)
+    }
+
+
+def find_job_names(conn: Connection, namespace: str, names: Iterable[str]) -> Iterator[str]:
+    """Yield those of the names that a namespace's jobs have."""
+    for part in sorted_chunks(names):
+        yield from conn.scalars(_NAMES, {"namespace": namespace, "names": part}).all()
 
 
 def find_name_conflicts(

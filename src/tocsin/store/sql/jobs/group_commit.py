@@ -17,10 +17,12 @@ from tocsin.store.sql.common.idempotency_keys import (
 )
 from tocsin.store.sql.common.rows import Row, job_row
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.bookkeeping import (
     SIZE,
     capacity_error,
     count_by_namespace,
+    count_new_jobs,
     find_name_conflicts,
     find_taken_names,
     insert_related_rows,
@@ -92,6 +94,8 @@ class _BatchGroup:
         rows = {index: _job_rows(self._sets[index].jobs) for index in self._pending}
         kept = self._pending
         added = count_by_namespace(chain.from_iterable(self._sets[index].jobs for index in kept))
+        for namespace in added:
+            require_no_unfinished_batch(self._conn, namespace)
         growth = _count_bytes(chain.from_iterable(rows.values()))
         over = capacity_error(self._conn, self._statements, limits, added=added, growth=growth)
         if over is not None or not self._insert_job_rows(rows, kept):
@@ -102,7 +106,8 @@ class _BatchGroup:
                 delete_request(self._conn, self._sets[index].request)
         new = list(chain.from_iterable(self._sets[index].jobs for index in kept))
         whole = list(chain.from_iterable(rows[index] for index in kept))
-        insert_related_rows(self._tx, new, whole)
+        insert_related_rows(self._tx, new)
+        count_new_jobs(self._tx, new, whole)
         entries = list(chain.from_iterable(self._sets[index].audit for index in kept))
         write_audit(self._conn, self._statements, entries)
 

@@ -49,7 +49,7 @@ from tocsin.store.sql.claims.clock_rewind import (
     find_future_rows,
     reset_future_timestamps,
 )
-from tocsin.store.sql.common.base import StoreBase, read_method, read_transaction, write_transaction
+from tocsin.store.sql.common.base import read_method, read_transaction, write_transaction
 from tocsin.store.sql.common.idempotency_keys import (
     find_duplicate_request,
     find_request,
@@ -71,10 +71,12 @@ from tocsin.store.sql.executions.job_changes import (
     revise_waiting_executions,
 )
 from tocsin.store.sql.executions.unfinished import READ_JOB, last_planned_fire
+from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.bookkeeping import (
     SIZE,
     capacity_error,
     count_by_namespace,
+    count_new_jobs,
     insert_related_rows,
     reject_taken_names,
     update_required_capability,
@@ -84,6 +86,7 @@ from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
+from tocsin.store.sql.large_writes import SqlLargeWrites
 from tocsin.store.sql.maintenance.expired_jobs import find_finished_jobs
 from tocsin.store.sql.pools.entries import update_pool_membership
 from tocsin.store.sql.stats import counters
@@ -99,6 +102,13 @@ _BY_NAMES = select(*READ_JOB).where(
     jobs.c.namespace == bindparam("namespace"),
     jobs.c.name.in_(bindparam("names", expanding=True)),
     text(NOT_DELETED),
+)
+_IN_NAMESPACE = jobs.c.namespace == bindparam("namespace")
+_SIZES_BY_NAME = select(jobs.c.name, jobs.c.size).where(
+    _IN_NAMESPACE, jobs.c.name.in_(bindparam("refs", expanding=True)), text(NOT_DELETED)
+)
+_SIZES_BY_ID = select(jobs.c.id, jobs.c.size).where(
+    _IN_NAMESPACE, jobs.c.id.in_(bindparam("refs", expanding=True))
 )
 _OLD = (
     select(jobs.c.name, jobs.c.version, jobs.c.status, jobs.c.kind, jobs.c.size, jobs.c.spec)
@@ -117,7 +127,7 @@ _ENDED_PAUSES = (
 )
 
 
-class SqlJobs(StoreBase, JobStore):
+class SqlJobs(SqlLargeWrites, JobStore):
     """The SQL implementation of ``JobStore``."""
 
     @override
@@ -139,6 +149,8 @@ class SqlJobs(StoreBase, JobStore):
             rows = [job_row(one.job, one.written) for one in jobs]
             growth = sum(row[SIZE] for row in rows)
             added = count_by_namespace(jobs)
+            for namespace in added:
+                require_no_unfinished_batch(conn, namespace)
             over = capacity_error(conn, self._statements, limits, added=added, growth=growth)
             if over is not None:
                 reject_taken_names(conn, jobs)
@@ -146,11 +158,15 @@ class SqlJobs(StoreBase, JobStore):
             if not self._statements.insert_jobs(conn, rows):
                 reject_taken_names(conn, jobs)
                 raise Conflict("a job with one of these ids exists already")
-            insert_related_rows(tx, jobs, rows)
+            insert_related_rows(tx, jobs)
+            count_new_jobs(tx, jobs, rows)
             write_audit(conn, self._statements, audit)
             return None
 
-        taken = await self._write(work)
+        if await self._should_stage(jobs):
+            taken = await self._create_in_stages(jobs, limits, request, audit)
+        else:
+            taken = await self._write(work)
         if taken is None:
             self._cache.put(_jobs_due_soon(jobs))
         return taken
@@ -210,6 +226,16 @@ class SqlJobs(StoreBase, JobStore):
 
     @override
     @read_transaction
+    def measure_jobs(self, conn: Connection, namespace: str, refs: Sequence[str]) -> dict[str, int]:
+        sizes: dict[str, int] = {}
+        for part in sorted_chunks(refs):
+            sizes.update(conn.execute(_SIZES_BY_NAME, {"namespace": namespace, "refs": part}).all())
+        for part in id_chunks(refs):
+            sizes.update(conn.execute(_SIZES_BY_ID, {"namespace": namespace, "refs": part}).all())
+        return sizes
+
+    @override
+    @read_transaction
     def list_jobs(self, conn: Connection, query: JobQuery) -> Page[JobView]:
         return list_jobs(conn, self._statements, self._cache, query)
 
@@ -249,6 +275,8 @@ class SqlJobs(StoreBase, JobStore):
             if change is None:
                 return None
             job, timer, closing = change.job, change.timer, change.closing
+        if job.name != old.name or job.status is JobStatus.DELETED:
+            require_no_unfinished_batch(conn, job.namespace)
         require_current_calendar(conn, job.namespace, job.spec.schedule, old.spec)
         row = job_row(job)
         had_timer = old.status == JobStatus.ACTIVE and old.kind != OnDemand.name

@@ -27,6 +27,7 @@ from tocsin.store.sql.calendars.stale_copies import (
 )
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_monitor_change
+from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.monitors.definitions import write_monitor
 from tocsin.store.sql.monitors.reports import (
     add_transitions,
@@ -57,6 +58,8 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
     changed = change(before)
     if changed is None:
         return before
+    if changed.monitor.name != before.monitor.name:
+        require_no_unfinished_batch(tx.conn, row.namespace)
     if changed.monitor != before.monitor:
         require_current_calendar(tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec)
         write_monitor(tx.conn, changed.monitor, before=before.monitor)
@@ -72,6 +75,7 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
 def delete_locked_monitor(tx: Transaction, row: Any, now: Millis) -> None:
     """Delete a row of ``LOCK_MONITORS`` with its history, and end its alert."""
     conn, monitor_id = tx.conn, row.id
+    require_no_unfinished_batch(conn, row.namespace)
     tx.dependency_work(now).deleted[monitor_id] = row.name
     archive_monitor(conn, monitor_id, now)
     conn.execute(delete(watches).where(watches.c.monitor_id == monitor_id))

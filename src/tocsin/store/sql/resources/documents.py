@@ -1,6 +1,7 @@
 """The SQL implementation of ``DocumentStore``."""
 
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
 
 from sqlalchemy import Connection, delete
 from typing_extensions import override
@@ -17,38 +18,94 @@ from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import incidents
 from tocsin.store.sql.calendars.stale_copies import load_open_days, require_current_calendars
 from tocsin.store.sql.calendars.store import require_unused_calendar, update_calendar_users
-from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
+from tocsin.store.sql.common import text_parts
+from tocsin.store.sql.common.base import read_method, write_transaction
 from tocsin.store.sql.common.rows import dump_json, sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import put_if_version
+from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
+from tocsin.store.sql.large_writes import SqlLargeWrites
 from tocsin.store.sql.pools.tables import pool_buckets, pool_states
 from tocsin.store.sql.reliability.digests import discard_digest_message
+from tocsin.store.sql.resources.large_documents import (
+    encode_reference,
+    list_text_keys,
+    measure_documents,
+)
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.resources.users import (
     load_users,
 )
 
+PARTS_PER_TRANSACTION = 16
+"""A longer record of an owner is staged."""
 
-class SqlDocuments(StoreBase, DocumentStore):
+
+class SqlDocuments(SqlLargeWrites, DocumentStore):
     """The SQL implementation of ``DocumentStore``."""
 
     list_documents = read_method(load_documents)
     find_users = read_method(load_users)
 
+    measure_documents = read_method(measure_documents)
+
     @override
+    async def put_document(
+        self, document: Document, *, if_version: int | None, audit: Sequence[AuditEntry] = ()
+    ) -> bool:
+        async with self._replacing_text(document.kind, document.namespace, document.name):
+            record, size = document.data, PARTS_PER_TRANSACTION
+            if not (
+                isinstance(record, EncodedJson)
+                and len(parts := record.parts) > size
+                and await self._db.read(text_parts.can_store_parts)
+            ):
+                return await self._put_row(document, None, if_version, audit)
+            key = text_parts.new_text_key(document.namespace)
+            sections = (parts[start : start + size] for start in range(0, len(parts), size))
+            async with self._staged_text(key, sections, document.updated_at):
+                return await self._put_row(document, key, if_version, audit)
+
+    @override
+    async def delete_document(
+        self, kind: DocumentKind, namespace: str, name: str, *, audit: Sequence[AuditEntry] = ()
+    ) -> bool:
+        async with self._replacing_text(kind, namespace, name):
+            return await self._delete_row(kind, namespace, name, audit)
+
+    @asynccontextmanager
+    async def _replacing_text(
+        self, kind: DocumentKind, namespace: str, name: str
+    ) -> AsyncIterator[None]:
+        """Delete the parts of a document after a block that has replaced or deleted it."""
+        keys = []
+        if kind is DocumentKind.OWNER:
+            keys = await self._db.read(lambda conn: list_text_keys(conn, namespace, name))
+        yield
+        for key in keys:
+            await self._delete_unused_text(key)
+
     @write_transaction
-    def put_document(
+    def _put_row(
         self,
         tx: Transaction,
         document: Document,
-        *,
+        text_key: str | None,
         if_version: int | None,
-        audit: Sequence[AuditEntry] = (),
+        audit: Sequence[AuditEntry],
     ) -> bool:
         conn = tx.conn
+        if document.kind is DocumentKind.CALENDAR:
+            require_no_unfinished_batch(conn, document.namespace)
         row = {column.name: getattr(document, column.name) for column in documents.columns}
         data = document.data
-        text = data.text if isinstance(data, EncodedJson) else dump_json(dict(data))
+        if not isinstance(data, EncodedJson):
+            text = dump_json(dict(data))
+        elif text_key is None:
+            text = data.text
+        else:
+            text_parts.require_first_section(conn, text_key)
+            text = encode_reference(text_key, data)
         row |= {"kind": document.kind.value, "data": text}
         is_channel = document.kind is DocumentKind.CHANNEL
         moved = is_channel and _destination_changed(conn, document)
@@ -73,16 +130,14 @@ class SqlDocuments(StoreBase, DocumentStore):
             write_audit(conn, self._statements, audit)
         return stored
 
-    @override
     @write_transaction
-    def delete_document(
+    def _delete_row(
         self,
         tx: Transaction,
         kind: DocumentKind,
         namespace: str,
         name: str,
-        *,
-        audit: Sequence[AuditEntry] = (),
+        audit: Sequence[AuditEntry],
     ) -> bool:
         conn = tx.conn
         key = {
@@ -93,6 +148,7 @@ class SqlDocuments(StoreBase, DocumentStore):
         found = conn.execute(delete(documents).filter_by(**key)).rowcount == 1
         if found:
             if kind is DocumentKind.CALENDAR:
+                require_no_unfinished_batch(conn, namespace)
                 require_unused_calendar(conn, namespace, name)
             _request_incident_review(tx, namespace)
             if kind is DocumentKind.CHANNEL:

@@ -1,0 +1,33 @@
+"""How long new jobs occupy the database's writer, for which pings and results then wait."""
+
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
+
+from tocsin.domain.jobs.codec import spec_text
+from tocsin.domain.jobs.lifecycle import NewJob
+
+T = TypeVar("T")
+
+MAX_WRITE_COST = 2_000
+"""The ``write_cost`` of one transaction: about 50 ms."""
+
+
+def write_cost(new: NewJob) -> int:
+    """Return the number of small jobs that SQLite stores in the same time as this one."""
+    spec = new.job.spec
+    cost = 1 + len(new.written or spec_text(spec)) // 1_500 + len(spec.tags) // 2
+    return cost + 8 + 6 * len(spec.after) if spec.after else cost
+
+
+def divide_by_cost(
+    items: Sequence[T], cost: Callable[[T], int], limit: int
+) -> Iterator[Sequence[T]]:
+    """Cut items into parts that cost at most ``limit``, or have a single item."""
+    start = total = 0
+    for index, own in enumerate(map(cost, items)):
+        if total + own > limit and index > start:
+            yield items[start:index]
+            start, total = index, 0
+        total += own
+    if items:
+        yield items[start:]

@@ -1,0 +1,195 @@
+"""An atomic batch that SQLite stores in several transactions."""
+
+import asyncio
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+from tests.api.harness import JOBS, serving
+from tests.api.resources.plans import API, job
+from tests.conformance.rows import sql
+from tests.support.build import node
+from tests.support.drive import jobs
+from tests.support.stores import make_store
+from tocsin.domain.errors import StoreFull
+from tocsin.domain.instant import HOUR
+from tocsin.store.sql.jobs import staged_batches
+from tocsin.store.sqlite import SqliteStore
+
+BATCH = f"{JOBS}:batch"
+CALENDAR = f"{API}/calendars/office"
+ON_OPEN_DAYS = {"cron": "0 7 * * *", "calendar": "office"}
+NEW = [
+    job("child", after=["parent", "old", {"monitor": "feed"}]),
+    job("large", tags=["a"], target={"url": "https://example.com/", "body": "é\n" * 50_000}),
+    job("daily", schedule=ON_OPEN_DAYS),
+    job("parent"),
+]
+ALL = ["child", "daily", "large", "old", "parent"]
+
+
+@pytest.fixture
+async def api(tmp_path, monkeypatch):
+    """An API on a file, on which each job of a batch has its own transactions."""
+    for module in ("store.sql.large_writes", "services.jobs.creation"):
+        monkeypatch.setattr(f"tocsin.{module}.MAX_WRITE_COST", 1)
+    monkeypatch.setattr(staged_batches, "SECTION_COST", 1)
+    store = make_store("sqlite", tmp_path)
+    await store.open()
+    async with serving(store) as api:
+        await sql(store, "DELETE FROM nodes")
+        await api.create(name="old")
+        await api.ask("PUT", CALENDAR, json={}, status=201)
+        await api.ask("PUT", f"{API}/monitors/feed", json={}, status=201)
+        yield api
+    await store.close()
+
+
+async def names(store):
+    return [view.job.name for view in await jobs(store)]
+
+
+async def count_parts(store):
+    query = "SELECT count(*) FROM documents WHERE kind = 'text_part'"
+    return await store._db.read(lambda conn: conn.exec_driver_sql(query).scalar())
+
+
+def after_each_write(store, monkeypatch, action):
+    write = store._db.write
+
+    async def observed(*arguments):
+        result = await write(*arguments)
+        await action()
+        return result
+
+    monkeypatch.setattr(store._db, "write", observed)
+
+
+async def leave_unfinished(api, monkeypatch):
+    """Send the batch while the disk fills up right after its commit."""
+
+    def fail(*_):
+        raise StoreFull("the disk is full")
+
+    with monkeypatch.context() as patch:
+        patch.setattr("tocsin.store.sql.large_writes.insert_next_section", fail)
+        await api.ask("POST", BATCH, json={"jobs": NEW}, status=201)
+    assert await names(api.store) == ["old"]
+
+
+async def test_a_crash_after_any_transaction_leaves_all_jobs_or_none(api, tmp_path, monkeypatch):
+    copies = []
+
+    async def copy_file():
+        copies.append(tmp_path / f"{len(copies)}.db")
+        with (
+            closing(sqlite3.connect(tmp_path / "tocsin.db")) as source,
+            closing(sqlite3.connect(copies[-1])) as target,
+        ):
+            source.backup(target)
+
+    before = await jobs(api.store), await api.store.storage_usage()
+    with monkeypatch.context() as patch:
+        after_each_write(api.store, patch, copy_file)
+        await api.ask("POST", BATCH, json={"jobs": NEW}, status=201)
+    after = await jobs(api.store), await api.store.storage_usage()
+    assert await names(api.store) == ALL
+    assert after[1].bytes == (await sql(api.store, "SELECT sum(size) FROM jobs"))[0][0]
+
+    outcomes = []
+    for path in copies:
+        restarted = SqliteStore(path)
+        await restarted.open()
+        outcomes.append(
+            [before, after].index((await jobs(restarted), await restarted.storage_usage()))
+        )
+        timers, links = [
+            await sql(restarted, f"SELECT * FROM {of}") for of in ("timers", "job_parents")
+        ]
+        assert (len(timers), len(links)) == [(1, 0), (5, 3)][outcomes[-1]]
+        await restarted.finish_large_writes(api.clock.now + 2 * HOUR)
+        assert await count_parts(restarted) == 0
+        await restarted.close()
+    assert outcomes == sorted(outcomes)
+    assert min(outcomes.count(0), outcomes.count(1)) >= len(NEW)
+
+
+CONFLICTING = {
+    "a taken name": ("POST", JOBS, job("parent"), 409),
+    "a name taken by a rename": ("PATCH", f"{JOBS}/old", {"name": "parent"}, 409),
+    "a deleted parent": ("DELETE", f"{JOBS}/old", None, 422),
+    "a deleted monitor": ("DELETE", f"{API}/monitors/feed", None, 422),
+    "a renamed monitor": ("PATCH", f"{API}/monitors/feed", {"name": "other"}, 422),
+    "an edited calendar": ("PUT", CALENDAR, {"closed": ["2030-01-01"]}, 409),
+    "a deleted calendar": ("DELETE", CALENDAR, None, 409),
+}
+
+
+@pytest.mark.parametrize("case", CONFLICTING)
+async def test_a_conflict_before_the_commit_refuses_the_whole_batch(api, monkeypatch, case):
+    method, url, body, status = CONFLICTING[case]
+    responses = []
+
+    async def interfere():
+        if not responses and await count_parts(api.store):
+            responses.append(None)
+            responses.append(await api.client.request(method, url, json=body))
+
+    after_each_write(api.store, monkeypatch, interfere)
+    await api.ask("POST", BATCH, json={"jobs": NEW}, status=status)
+    assert responses[1].is_success
+    assert {"child", "large", "daily"}.isdisjoint(await names(api.store))
+    assert (await api.store.storage_usage()).jobs == len(await names(api.store))
+    assert await count_parts(api.store) == 0
+
+
+@pytest.mark.parametrize("case", CONFLICTING)
+async def test_a_conflict_after_the_commit_finds_the_whole_batch(api, monkeypatch, case):
+    method, url, body, _ = CONFLICTING[case]
+    await leave_unfinished(api, monkeypatch)
+    response = await api.client.request(method, url, json=body)
+    assert response.is_success == (case in {"a renamed monitor", "an edited calendar"})
+    assert await names(api.store) == ALL
+    assert await count_parts(api.store) == 0
+
+
+async def test_an_unfinished_batch_delays_no_other_namespace_and_is_finished(api, monkeypatch):
+    await leave_unfinished(api, monkeypatch)
+    await api.ask("POST", JOBS, json=job("a"), headers={"Tocsin-Namespace": "other"}, status=201)
+    assert await names(api.store) == ["old"]
+    await api.store.finish_large_writes(api.clock.now + 2 * HOUR)
+    assert await names(api.store) == ALL
+
+
+async def test_a_batch_whose_parts_were_taken_for_abandoned_is_refused(api, monkeypatch):
+    purged = []
+
+    async def purge():
+        if not purged and await count_parts(api.store):
+            purged.append(True)
+            await api.store.finish_large_writes(api.clock.now + 2 * HOUR)
+
+    after_each_write(api.store, monkeypatch, purge)
+    await api.ask("POST", BATCH, json={"jobs": NEW}, status=409)
+    assert (await names(api.store), await count_parts(api.store)) == (["old"], 0)
+
+
+async def test_concurrent_repeats_of_a_batch_create_it_once(api):
+    options = {"json": {"jobs": NEW}, "headers": {"Idempotency-Key": "once"}}
+    responses = await asyncio.gather(*(api.client.post(BATCH, **options) for _ in range(3)))
+    assert len({tuple(new["id"] for new in got.json()["items"]) for got in responses}) == 1
+    assert (await names(api.store), await count_parts(api.store)) == (ALL, 0)
+
+
+async def test_a_batch_beyond_a_limit_is_refused(api):
+    await api.ask("PUT", f"{API}/limits/default", json={"max_jobs": 4}, status=201)
+    api.clock.now += 5_000
+    await api.ask("POST", BATCH, json={"jobs": NEW}, status=507)
+    assert (await names(api.store), await count_parts(api.store)) == (["old"], 0)
+
+
+async def test_nothing_is_staged_beside_an_older_node(api, monkeypatch):
+    await api.store.register(node(now=api.clock.now))
+    monkeypatch.setattr("tocsin.store.sql.large_writes.StagedBatch", None)
+    await api.ask("POST", BATCH, json={"jobs": [job("a"), job("b")]}, status=201)
