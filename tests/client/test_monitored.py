@@ -226,6 +226,18 @@ def test_a_full_backlog_drops_failures_last(node, outage, monkeypatch, caplog):
     assert [one["status"] for one in results(node, "full")] == ["failed"]
 
 
+def test_a_full_backlog_keeps_a_run_of_each_monitor(node, outage, monkeypatch):
+    network, client = outage
+    monkeypatch.setattr(backlog, "MAX_REPORTS", 2)
+    monitored("rare", client=client)(abs)(1)
+    frequent = monitored("frequent", client=client)(abs)
+    for _ in range(5):
+        frequent(1)
+    network.up = True
+    wait_until(lambda: results(node, "frequent"), "the last run")
+    assert [len(results(node, name)) for name in ("rare", "frequent")] == [1, 1]
+
+
 def test_an_old_report_is_dropped_with_a_warning(outage, monkeypatch, caplog):
     monkeypatch.setattr(backlog, "MAX_AGE", -1)
     monitored("old", client=outage[1])(abs)(1)

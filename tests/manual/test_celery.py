@@ -27,7 +27,7 @@ app.conf.beat_schedule = {{"Close books": {{"task": "close_books", "schedule": 3
 
 def test_an_unmodified_project_gets_to_an_alert_in_slack(tmp_path):
     guide = (ROOT / "docs/guides/celery.md").read_text().partition("\n## What alerts")[0]
-    create_channel, create_key, _install, start, list_monitors = shell_commands(guide)
+    create_channel, test_channel, create_key, _pip, start, list_monitors = shell_commands(guide)
     additions = "\n".join(text for language, text in blocks(guide) if language == "python")
     with ExitStack() as stack:
         sandbox, redis = (
@@ -36,6 +36,7 @@ def test_an_unmodified_project_gets_to_an_alert_in_slack(tmp_path):
         )
         sandbox.request("DELETE", "/channels/on-call")
         sandbox.shell(create_channel)
+        sandbox.shell(test_channel)
         key = re.search(r"tcs_[\w-]{40,}", sandbox.shell(create_key))[0]
         (tmp_path / "tocsin_client").symlink_to(ROOT / "src/tocsin/client")
         (tmp_path / "shop.py").write_text(PROJECT.format(broker=redis.url) + additions)
@@ -52,7 +53,7 @@ def test_an_unmodified_project_gets_to_an_alert_in_slack(tmp_path):
                     os.killpg(celery.pid, signal.SIGKILL)
 
         with running():
-            (post,) = wait_until(lambda: sandbox.slack.ops.posts, "the alert")
+            (post,) = wait_until(lambda: sandbox.slack.ops.posts[1:], "the alert")
         assert "OSError: disk full" in post.seen
         assert "shop.close-books" in sandbox.shell(list_monitors)
 

@@ -20,7 +20,8 @@ MAX_AGE = 86_400.0
 """Seconds after which an undelivered report is dropped."""
 
 FIRST_BACKOFF = 0.25
-MAX_BACKOFF = 15.0
+MAX_BACKOFF = 5.0
+"""Well below a source's interval, for which the server waits before it counts a miss."""
 
 EXIT_TIMEOUT = 5.0
 """Seconds that the process waits at exit for undelivered reports."""
@@ -115,18 +116,30 @@ class Backlog:
             return any(one.destination == destination for one in self._reports)
 
     def add(self, report: Report) -> None:
-        """Queue a report. A full backlog drops its oldest report, and failures last."""
+        """Queue a report."""
         with self._changed:
             insort(self._reports, report, key=lambda one: one.at)
-            excess = None
-            if len(self._reports) > MAX_REPORTS:
-                excess = min(self._reports, key=lambda one: one.status == "failed")
-                self._reports.remove(excess)
+            excess = self._drop_excess(report.destination.monitor)
             if not self._sending:
                 threading.Thread(target=self._retry, name="tocsin-backlog", daemon=True).start()
                 self._sending = True
-        if excess is not None:
-            excess.log_dropped(f"more than {MAX_REPORTS} reports are undelivered")
+        for dropped in excess:
+            dropped.log_dropped(f"more than {MAX_REPORTS} reports are undelivered")
+
+    def _drop_excess(self, monitor: str) -> list[Report]:
+        """If the backlog is full, drop a monitor's oldest reports, and failures last.
+
+        Each monitor keeps one run, or a frequent job would make a rare one look missed.
+        """
+        if len(self._reports) <= MAX_REPORTS:
+            return []
+        own = [report for report in self._reports if report.destination.monitor == monitor]
+        own.sort(key=lambda report: report.status == "failed")
+        dropped = [report for report in own if report.run != own[-1].run]
+        del dropped[len(self._reports) - MAX_REPORTS :]
+        for report in dropped:
+            self._reports.remove(report)
+        return dropped
 
     def remove(self, report: Report) -> None:
         """Remove a report if it is queued."""

@@ -9,6 +9,7 @@ import pytest
 
 from tests.simulation.components.installation import MINUTE, STORES, simulate
 from tocsin.domain.sources import entries as removals
+from tocsin.engine.maintenance.silent_sources import SilentSources
 
 FAST = {"schedule": {"every": "1m"}, "grace": "10s"}
 """A grace that ends before the source counts as silent."""
@@ -20,13 +21,14 @@ class Instance:
     def __init__(self, site, name, *keys, idle=(), interval=15):
         self.site, self.name, self.idle, self.interval = site, name, set(idle), interval
         self.entries = {key: {"key": key, **FAST} for key in keys}
-        self.on = True
+        self.on, self.envelope = True, {}
         site.tasks += [asyncio.create_task(loop()) for loop in (self._send, self._run)]
 
     async def _send(self):
         while True:
             entries = list(self.entries.values())
             body = {"kind": "test", "instance": self.name, "interval": f"{self.interval}s"}
+            body |= self.envelope
             body["digest"] = " ".join(f"{each['key']}:{each.get('enabled')}" for each in entries)
             with suppress(ConnectionError):
                 if (
@@ -216,23 +218,90 @@ def test_an_empty_inventory_or_an_untranslatable_entry_opens_a_warning(entries, 
     simulate(story)
 
 
-def test_a_standby_starts_only_once_the_source_confirms_the_miss():
-    async def story(site):
-        async def states():
-            runs = (await site.api("GET", "/executions?job=standby"))["items"]
-            return {run["state"] for run in runs}
+@pytest.mark.parametrize(("start", "end"), [(63, 74), (63, 87), (50, 88)])
+def test_a_report_that_a_brief_outage_delays_is_no_miss_even_with_a_short_grace(start, end):
+    """The inventory is sent every 15 s, and arrives before the worker's next try."""
 
-        source = Instance(site, "v1", "a", idle=["a"])
-        source.entries["a"]["schedule"] = {"cron": "* * * * *"}
-        await sleep(1)
-        source.on = False
-        target = {"url": "https://example.com/run"}
-        after = [{"monitor": "shop.a", "on": "missed"}]
-        await site.api("PUT", "/jobs/standby", {"after": after, "wait": "1h", "target": target})
+    async def story(site):
+        source = Instance(site, "v1", "a")
+        source.entries["a"]["grace"] = "5s"
+        await sleep(start)
+        source.on, source.idle = False, {"a"}
+        await sleep(end - start)
+        source.on = True
+        await sleep(8)
+        await report(site, "a", "succeeded")
+        await sleep(30)
+        assert (site.events(), await healths(site)) == ([], {"a": "up"})
+
+    simulate(story)
+
+
+async def add_standby(site, **envelope):
+    """Return a source whose entry never runs, and which has fallen silent."""
+    source = Instance(site, "v1", "a", idle=["a"])
+    source.entries["a"]["schedule"], source.envelope = {"cron": "* * * * *"}, envelope
+    await sleep(1)
+    source.on = False
+    after, target = [{"monitor": "shop.a", "on": "missed"}], {"url": "https://example.com/run"}
+    await site.api("PUT", "/jobs/standby", {"after": after, "wait": "1h", "target": target})
+    return source
+
+
+async def has_standby_run(site):
+    runs = (await site.api("GET", "/executions?job=standby"))["items"]
+    assert runs
+    return any(run["state"] == "succeeded" for run in runs)
+
+
+@pytest.mark.parametrize("store", STORES)
+def test_a_standby_waits_out_a_short_silence_and_runs_for_a_hung_scheduler(store):
+    async def story(site):
+        await add_standby(site)
+        await sleep(2 * MINUTE + 50)
+        assert not await has_standby_run(site)
         await sleep(2 * MINUTE)
-        assert "succeeded" not in await states() != set()
+        assert await has_standby_run(site)
+        assert alerted(site) == [["source/shop"]]
+
+    simulate(story, store)
+
+
+def test_a_standby_waits_for_a_silent_watcher_to_confirm_the_miss():
+    async def story(site):
+        source = await add_standby(site, cursor="1")
+        await sleep(6 * MINUTE)
+        assert not await has_standby_run(site)
+        assert alerted(site) == [["source/shop"]]
         source.on = True
         await sleep(2 * MINUTE)
-        assert "succeeded" in await states()
+        assert await has_standby_run(site)
+
+    simulate(story)
+
+
+def test_an_outage_of_tocsin_is_no_silence_that_starts_a_standby():
+    async def story(site):
+        await add_standby(site)
+        await sleep(2 * MINUTE)
+        await site.kill("node-1")
+        await sleep(5 * MINUTE)
+        await site.start("node-1")
+        await sleep(MINUTE)
+        assert not await has_standby_run(site)
+
+    simulate(story)
+
+
+def test_a_node_without_sources_does_not_look_for_silent_ones(monkeypatch):
+    steps = []
+    monkeypatch.setattr(SilentSources, "step", lambda _, now: sleep(0, steps.append(now)))
+
+    async def story(site):
+        await sleep(MINUTE)
+        assert not steps
+        Instance(site, "v1", "a")
+        await sleep(5)
+        assert steps
 
     simulate(story)

@@ -19,7 +19,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.monitors import list_standbys, load_monitor_periods
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState
-from tocsin.domain.sources.deadlines import hold_deadline
+from tocsin.domain.sources.deadlines import hold_standby
 
 MAX_DEPTH = 50
 """How far up a chain the cause of a wait is followed."""
@@ -223,8 +223,9 @@ def _find_miss_deadline(reader: PeriodReader, parent: LinkedParent, need: Need) 
         due = need.since or 0
         if schedule.interval and state.due_at is not None:
             due += (state.due_at - due) % schedule.interval
-    deadline = miss_deadline(monitor.spec, due, reader.list_outages())
-    return hold_deadline(reader.find_source(monitor), deadline, reader.now)
+    outages = reader.list_outages()
+    deadline = miss_deadline(monitor.spec, due, outages)
+    return hold_standby(reader.find_source(monitor), deadline, outages, reader.now)
 
 
 def _is_excused(parent: LinkedParent, need: Need, missed_at: Millis, now: Millis) -> bool:

@@ -54,10 +54,11 @@ def begin_inventory(source: Source) -> Source:
 def confirm(source: Source, instance_id: str, now: Millis) -> Source:
     """Record that the monitors match the leading instance's entries.
 
-    This releases the deadlines up to now, or shortly afterwards if the source was silent or another
-    instance has taken over.
+    This releases the deadlines up to the previous contact, since which workers have had an interval
+    to retry their reports. After a silence or a change of instance, the release comes later.
     """
-    was_silent = now - (source.confirmed_at or now) > SILENT_AFTER * source.interval
+    previous = source.confirmed_at or now
+    was_silent = now - previous > SILENT_AFTER * source.interval
     has_returned = was_silent or source.confirmed_by not in {None, instance_id}
     until, returned_at = min(source.deadlines_until, now), source.returned_at
     if returned_at is not None and not 0 <= now - returned_at < RELEASE_AFTER * source.interval:
@@ -66,7 +67,7 @@ def confirm(source: Source, instance_id: str, now: Millis) -> Source:
     if returned_at is None and has_returned:
         returned_at = now
     elif returned_at is None:
-        until = now
+        until = max(until, min(previous, now - source.interval))
     return replace(
         source,
         confirmed_at=now,

@@ -11,7 +11,7 @@ from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage
 from tocsin.domain.monitors.transitions import next_check, set_health
-from tocsin.domain.sources.model import Source
+from tocsin.domain.sources.model import OFFLINE_AFTER, Source
 
 SILENT_RECHECK: Millis = 10 * MINUTE
 """Only a safeguard: ``restore_health`` has held deadlines checked at once."""
@@ -23,6 +23,20 @@ def hold_deadline(source: Source | None, deadline: Millis, now: Millis) -> Milli
         return deadline
     wait = source.interval if source.is_silent(now) else source.interval // 3
     return now + max(wait, SECOND)
+
+
+def hold_standby(
+    source: Source | None, deadline: Millis, outages: Sequence[Outage], now: Millis
+) -> Millis:
+    """Like ``hold_deadline``, but a scheduler that stays silent has stopped, and needs a standby.
+
+    A source with a cursor watches from outside. Its scheduler may be running the job unobserved.
+    """
+    if source is not None and source.cursor is None:
+        silent_since = max([source.seen_at, *(outage.end for outage in outages)])
+        if now - silent_since > OFFLINE_AFTER * source.interval:
+            return deadline
+    return hold_deadline(source, deadline, now)
 
 
 def check_released_deadlines(

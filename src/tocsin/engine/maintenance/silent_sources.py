@@ -33,7 +33,10 @@ class SilentSources:
     def maintenance_task(self) -> MaintenanceTask:
         """Return the periodic task."""
         return MaintenanceTask(
-            name="sources", interval=lambda: self._delay / SECOND, step=self.step
+            name="sources",
+            interval=lambda: self._delay / SECOND,
+            has_work=lambda pending_work, _now: pending_work.sources,
+            step=self.step,
         )
 
     async def step(self, now: Millis) -> None:

@@ -56,6 +56,8 @@ class PendingWork:
     secrets: int = 0
     """A number that changes whenever a secret changes."""
     boards: bool = False
+    sources: bool = False
+    """Whether any board, and any source, exists."""
     metadata: str | None = None
     """The value of the metadata key that was passed to ``pending_work``."""
 

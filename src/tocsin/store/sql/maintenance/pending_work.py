@@ -61,6 +61,7 @@ _ALL = NEXT_ALARM.add_columns(
     select(func.min(parent_waits.c.check_at)).scalar_subquery().label("wait"),
     _select_minimum(job_parents.c.stale_since, STALE).scalar_subquery().label("stale"),
     _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
+    exists().where(documents.c.kind == DocumentKind.SOURCE.value).label("sources"),
 )
 
 
@@ -94,6 +95,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         documents=int(doc_sum or 0),
         secrets=int(secret_sum or 0),
         boards=bool(boards),
+        sources=bool(found.sources),
         metadata=value,
     )
 

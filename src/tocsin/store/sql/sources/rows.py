@@ -26,7 +26,8 @@ def source_key(source: Source) -> dict[str, str]:
 
 def source_row(source: Source) -> dict[str, Any]:
     """Encode a source."""
-    times = {"created_at": source.created_at, "updated_at": source.seen_at}
+    # A new `updated_at` at each contact would make all nodes reload their channels and rules.
+    times = {"created_at": source.created_at, "updated_at": source.created_at}
     return (
         source_key(source) | times | {"version": 1, "enabled": True, "data": _SOURCE.dump(source)}
     )
