@@ -119,3 +119,39 @@ async def test_an_old_run_does_not_bring_back_the_time_of_a_pause(api):
     await api.ask("POST", f"{SYNC}/resume")
     found = await send_old(api, "succeeded", 2 * DAY)
     assert found["due_at"] == format_instant(NOW + DAY + HOUR)
+
+
+@pytest.mark.parametrize(
+    ("schedule", "minutes"), [({"cron": "*/10 * * * *"}, 40), ({"every": "10m"}, 35)]
+)
+async def test_a_run_that_is_reported_after_an_edit_was_never_overdue(api, schedule, minutes):
+    await start(api, NIGHTLY)
+    await edit(api, DUE + 35 * MINUTE, schedule)
+    report = {"status": "succeeded", "at": format_instant(DUE)}
+    found = (await api.ask("POST", f"{SYNC}/reports", status=202, json=report)).json()
+    assert found["due_at"] == format_instant(DUE + minutes * MINUTE)
+    assert (await wait_until(api, DUE + 35 * MINUTE + SECOND))["health"] != "down"
+
+
+@pytest.mark.parametrize("schedule", [NIGHTLY, {"every": "2h"}])
+@pytest.mark.parametrize("offset", [-HOUR, -MINUTE, MINUTE])
+async def test_a_manual_run_satisfies_no_due_time(api, schedule, offset):
+    await start(api, schedule)
+    await wait_until(api, DUE + offset)
+    assert (await send(api, "succeeded", manual=True))["due_at"] == format_instant(DUE)
+    assert (await wait_until(api, DUE + HOUR))["reason"] == "missed"
+
+
+@pytest.mark.parametrize("has_run", [True, False])
+async def test_a_manual_success_ends_the_alert_for_a_miss(api, has_run):
+    await (start(api, NIGHTLY) if has_run else ping_url(api, schedule=NIGHTLY))
+    await wait_until(api, DUE + 2 * HOUR)
+    assert (await send(api, "failed", manual=True))["health"] == "down"
+    found = await send(api, "succeeded", manual=True)
+    assert (found["health"], found["due_at"]) == ("up", format_instant(DUE + DAY))
+
+
+async def test_only_a_result_can_be_manual(api):
+    await ping_url(api)
+    report = {"status": "started", "manual": True}
+    assert await api.problems("POST", f"{SYNC}/reports", json=report) == [("manual", "conflict")]

@@ -143,6 +143,11 @@ class Monitor(Subject):
     kind = "monitor"
     behaviours = ("fail", "fail", "absent", "die", "die", "fail once", "die once")
 
+    def __init__(self, namespace, definition, period):
+        super().__init__(namespace, definition, period)
+        self._succeeded_at = now()
+        """The last success, or else the creation."""
+
     def reset(self):
         super().reset()
         self.starts = []
@@ -168,7 +173,8 @@ class Monitor(Subject):
 
     def rescheduled(self, schedule, period):
         # An interval counts from the last run, but the program keeps to multiples of its period.
-        if "every" in schedule and period - now() % period + 3 > self.definition.get("grace", 60):
+        next_run, due = now() + period - now() % period, max(now(), self._succeeded_at + period)
+        if "every" in schedule and next_run + 3 > due + self.definition.get("grace", 60):
             self.misbehaved(period)
         super().rescheduled(schedule, period)
         self.starts = []
@@ -187,7 +193,7 @@ class Monitor(Subject):
         self.dead_run_limit = inf
 
     def succeeded(self, started):
-        limit = self.dead_run_limit
+        limit, self._succeeded_at = self.dead_run_limit, now()
         super().succeeded(started)
         if now() < limit - 5:
             self.dead_run_limit = limit

@@ -38,7 +38,8 @@ class Scenario:
 
     async def run(self):
         await self._create()
-        actions = (self._run, self._run, self._edit, self._edit, self._edit, self._pause, None)
+        edits = (self._edit, self._edit, self._edit, self._spool_across_edits)
+        actions = (self._run, self._run, *edits, self._pause, None)
         for _ in range(STEPS):
             await self._wait(self._pick(7, 70, 70, 290, 590, 1300, 4000))
             if action := self._pick(*actions):
@@ -70,6 +71,21 @@ class Scenario:
             await self._report(run, succeeded=False, monitor=definition)
             await self._wait(self._pick(3, 40))
         await self._report(run, succeeded=self._pick(True, False), monitor=definition)
+
+    async def _spool_across_edits(self):
+        """A run's report arrives only after the schedule has changed."""
+        world, oracle = self._world, self._oracle
+        await self._report(f"before-{world.now}", succeeded=True, monitor=None)
+        await self._wait(self._pick(70, 590, 1300))
+        ran_at = world.now
+        for _ in range(self._pick(1, 1, 2)):
+            await self._wait(self._pick(70, 290, 1300))
+            await self._edit()
+        was_alerting = oracle.is_alerting(world.now)
+        await self._report(f"late-{ran_at}", age=world.now - ran_at, succeeded=True, monitor=None)
+        if was_alerting and oracle.due(world.now) + GRACE <= world.now:
+            # A further miss keeps an open alert, even below the threshold.
+            await self._report(f"after-{world.now}", succeeded=True, monitor=None)
 
     async def _report(self, run, *, succeeded, monitor, age=0):
         world, status = self._world, "succeeded" if succeeded else "failed"

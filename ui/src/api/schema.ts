@@ -8995,6 +8995,11 @@ export interface components {
             /** Exit Status */
             exit_status?: number | null;
             /**
+             * Manual
+             * @description The result of a run outside the schedule: it satisfies no due time.
+             */
+            manual?: boolean | null;
+            /**
              * Message
              * @description Attached text, such as output. The last 100 kB are kept.
              */

@@ -7,10 +7,11 @@ from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.monitors.diagnosis import describe_failure, detect_timezone_offsets
 from tocsin.domain.monitors.due_times import (
-    due_after_report,
     due_after_run,
     due_not_before,
+    expect_from,
     report_deadline,
+    review_overdue,
     run_time_limit,
     stale_at,
 )
@@ -120,7 +121,7 @@ def _record_run_start(
     monitor: Monitor, state: MonitorState, after: MonitorState, report: Report
 ) -> MonitorUpdate:
     at = report.happened_at
-    after = _record_run(monitor, after, report, at, due_after_report(monitor.spec, at))
+    after = _record_run(monitor, after, report, at, at)
     return _mark_alive(monitor, state, after, at)
 
 
@@ -164,13 +165,11 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
         began = at - (duration or 0) if run is None else run.last_start
         if previous := state.ends.get(report.run):  # A retry with the same id.
             began = max(began, min(previous.at, at))
-        after = _record_run(
-            monitor,
-            _record_last_seen(after, received),
-            report,
-            began,
-            due_after_run(spec, began, at),
-        )
+        after = _record_last_seen(after, received)
+        if report.manual:
+            after = _record_manual_run(monitor, after, report)
+        else:
+            after = _record_run(monitor, after, report, began, at)
         if duration is not None:
             after = replace(after, duration=duration)
         if report.status is ReportStatus.FAILED:
@@ -216,9 +215,10 @@ def _apply_failure(
 
 
 def _record_run(
-    monitor: Monitor, state: MonitorState, report: Report, began: Millis, due: Millis | None
+    monitor: Monitor, state: MonitorState, report: Report, began: Millis, ended: Millis
 ) -> MonitorState:
-    """Record a run, after which the next is ``due``. An older run moves no due time back."""
+    """Record a run, and when the next is due. An older run moves no due time back."""
+    due, overdue = due_after_run(monitor.spec, began, ended), state.overdue
     is_first = state.began_at is None and state.succeeded_at is None and state.failed_at is None
     is_backlog = report.at <= state.backlog_until
     if is_first and began < monitor.created_at and not (state.counted_from or state.misses):
@@ -228,8 +228,10 @@ def _record_run(
             due = due_not_before(monitor.spec, due, min(monitor.updated_at, state.due_at or 0))
     else:
         due = None if due is None or state.due_at is None else max(due, state.due_at)
-    overdue = state.overdue
-    if overdue is not None and (began >= overdue.since or due != state.due_at):
+    if overdue is not None and overdue.schedules:
+        earliest, overdue = review_overdue(monitor.spec, overdue, began, ended)
+        due = due_not_before(monitor.spec, due, earliest)
+    elif overdue is not None and (began >= overdue.since or due != state.due_at):
         overdue = None
     return replace(
         state,
@@ -239,6 +241,14 @@ def _record_run(
         obstacle=None,
         backlog_until=report.at + BACKLOG_WAIT if is_backlog and is_delayed(report) else 0,
     )
+
+
+def _record_manual_run(monitor: Monitor, state: MonitorState, result: Report) -> MonitorState:
+    """A manual run satisfies no due time, but its success makes up for those that have alerted."""
+    due, at = state.due_at, result.happened_at
+    is_missed = state.alerting and due is not None and report_deadline(monitor.spec, due) <= at
+    is_repair = is_missed and result.status is ReportStatus.SUCCEEDED
+    return expect_from(monitor.spec, state, at) if is_repair else state
 
 
 def _mark_alive(

@@ -10,8 +10,9 @@ from tocsin.domain.monitors.model import (
     STALE_AFTER,
     MonitorSpec,
 )
-from tocsin.domain.monitors.state import MonitorState, Overdue, Run
+from tocsin.domain.monitors.state import MonitorState, Overdue, ReplacedSchedule, Run
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.schedule.parsing import schedule_from_json
 from tocsin.domain.schedule.zones import zone_offsets
 
 INTERVAL_DIVISOR = 10
@@ -21,6 +22,8 @@ MAX_EARLY: Millis = 5 * MINUTE
 
 ONCE_GRACE: Millis = 10 * MINUTE
 """The default grace of a one-off schedule."""
+
+MAX_REPLACED_SCHEDULES = 8
 
 
 def next_due_time(spec: MonitorSpec, since: Millis) -> Millis | None:
@@ -62,6 +65,29 @@ def find_overdue(spec: MonitorSpec, state: MonitorState, now: Millis) -> Overdue
     if spec.schedule is not None and state.missed_at is not None and state.missed_at >= due:
         counted = count_due_times(spec.schedule, due, state.missed_at)[0]
     return Overdue(since=due, earlier_misses=max(0, state.misses - counted))
+
+
+def record_replaced_schedule(overdue: Overdue, schedule: Schedule | None, now: Millis) -> Overdue:
+    """Keep the schedule that an edit replaces while a run is overdue."""
+    stored = None if schedule is None else schedule.to_stored_json()
+    replaced = ReplacedSchedule(until=now, stored=stored)
+    return replace(overdue, schedules=(*overdue.schedules, replaced)[-MAX_REPLACED_SCHEDULES:])
+
+
+def review_overdue(
+    spec: MonitorSpec, overdue: Overdue, began: Millis, ended: Millis
+) -> tuple[Millis, Overdue | None]:
+    """Return from when the schedule applies, and what is overdue, had a run been known in time."""
+    since = overdue.since
+    for index, replaced in enumerate(overdue.schedules):
+        earlier = replace(spec, schedule=replaced.stored and schedule_from_json(replaced.stored))
+        due = due_not_before(earlier, due_after_run(earlier, began, ended), since)
+        if due == overdue.since:
+            return due, overdue
+        if due is not None and due <= replaced.until:
+            return due, Overdue(since=due, schedules=overdue.schedules[index:])
+        since = replaced.until
+    return since, None
 
 
 def due_not_before(spec: MonitorSpec, due: Millis | None, earliest: Millis) -> Millis | None:

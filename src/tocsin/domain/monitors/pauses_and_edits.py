@@ -12,6 +12,7 @@ from tocsin.domain.monitors.due_times import (
     expect_from,
     find_overdue,
     next_due_time,
+    record_replaced_schedule,
     report_deadline,
 )
 from tocsin.domain.monitors.model import Health, Monitor, MonitorSpec
@@ -108,6 +109,7 @@ def _apply_schedule(
         state = replace(state, counted_from=now, overdue=None)
     # The new schedule applies from now on, or from when a run became overdue.
     overdue = find_overdue(before, state, now)
+    overdue = overdue and record_replaced_schedule(overdue, before.schedule, now)
     earliest = now if overdue is None else overdue.since
     due = due_not_before(spec, _due_after_last_run(monitor, state), earliest)
     after = replace(state, due_at=due, overdue=overdue, offsets=())

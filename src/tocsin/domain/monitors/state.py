@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 from enum import StrEnum
+from typing import Any
 
 from msgspec import field
 
@@ -59,6 +60,8 @@ class Report(Value, frozen=True, kw_only=True):
     """Whether this log report announces that the next run has not started yet."""
     will_retry: bool = False
     """Whether this log report is a failed attempt, after which its run waits for a retry."""
+    manual: bool = False
+    """Whether a person started the run, which therefore says nothing about the schedule."""
     ignored: bool = False
     """Whether the report had no effect because of a filter or a pause."""
     body: bytes | None = None
@@ -116,12 +119,22 @@ class RunEnd(Value, frozen=True, kw_only=True, omit_defaults=True):
     """After a failure: an attempt that begins before this belongs to the same due time."""
 
 
+class ReplacedSchedule(Value, frozen=True, kw_only=True):
+    """A schedule that applied until an edit."""
+
+    until: Millis
+    stored: dict[str, Any] | None
+    """Its stored JSON; ``None`` if the monitor had no schedule."""
+
+
 class Overdue(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The first due time that passed without a run, under the schedule of that moment."""
 
     since: Millis
     earlier_misses: int = 0
     """The monitor's count of missed runs before that time."""
+    schedules: tuple[ReplacedSchedule, ...] = ()
+    """Those replaced since then, oldest first. They judge a run whose report is delayed."""
 
 
 class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_KEYS):

@@ -16,7 +16,7 @@ from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.diagnosis import MAX_ERROR
 from tocsin.domain.monitors.model import MonitorOrigin, MonitorSpec
 from tocsin.domain.monitors.repeated_and_late_reports import MAX_SKEW, is_out_of_order
-from tocsin.domain.monitors.state import Report, ReportStatus
+from tocsin.domain.monitors.state import RESULTS, Report, ReportStatus
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.scope import CallerScope, ScopedService
@@ -194,12 +194,16 @@ class ReportService(ScopedService):
         status, will_retry = ReportStatus(fields["status"]), bool(fields.get("will_retry"))
         if will_retry and not (status is ReportStatus.FAILED and fields.get("run")):
             add_problem(problems, "will_retry", "needs the status failed and a run id", "conflict")
+        if (manual := bool(fields.get("manual"))) and (will_retry or status not in RESULTS):
+            message = "needs the status succeeded or failed, without will_retry"
+            add_problem(problems, "manual", message, "conflict")
         if problems:
             raise InvalidInput(problems)
         return Report(
             id=self._new_id(),
             status=ReportStatus.LOG if will_retry else status,
             will_retry=will_retry,
+            manual=manual,
             at=self._now(),
             client_time=client_time,
             run=sanitize_text(fields.get("run") or ""),

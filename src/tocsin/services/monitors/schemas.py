@@ -216,6 +216,10 @@ class ReportIn(TypedDict, total=False):
         bool | None,
         Field(description="The failed attempt is no result: it is logged, and its run goes on."),
     ]
+    manual: Annotated[
+        bool | None,
+        Field(description="The result of a run outside the schedule: it satisfies no due time."),
+    ]
     exit_status: Annotated[int | None, Field(ge=-(2**31), le=2**31)]
     duration: Annotated[Duration, Field(description="Of the run that ended.")]
     error: Annotated[str | None, Field(max_length=10_000, description="One line for people.")]
