@@ -1,5 +1,6 @@
 """Translated schedules expect a run when the library starts one, over a year with clock changes."""
 
+import json
 from datetime import UTC, datetime, timedelta, timezone
 from zoneinfo import ZoneInfo
 
@@ -9,6 +10,8 @@ from apscheduler.triggers.interval import IntervalTrigger
 from celery import Celery
 from celery.schedules import crontab, schedule
 from django_celery_beat.tzcrontab import TzAwareCrontab
+from redbeat import RedBeatSchedulerEntry
+from redbeat.decoder import RedBeatJSONEncoder
 
 from tocsin.client.sources import apscheduler_entries, celery_entries
 from tocsin.domain.schedule.parsing import parse_schedule
@@ -94,6 +97,46 @@ def test_a_year_of_celery(kind, text, zone):
     translated = celery_entries.translate(cron)
     cron.nowfun = lambda: clock[0].astimezone(ZoneInfo(zone))
     assert_agree(translated, beat_times(cron, clock), zone)
+
+
+def redbeat_times(entry, clock):
+    """RedBeat asks `is_due` only from the score on, which it computes after each run."""
+    entry.last_run_at, times = entry.schedule.now(), set()
+    while (score := datetime.fromtimestamp(entry.score, UTC)) < END:
+        entry.last_run_at, clock[0] = through_redis(entry.last_run_at), max(clock[0], score)
+        while not (state := entry.is_due()).is_due:
+            clock[0] += timedelta(seconds=min(max(1, state.next), 3_600))
+        times.add(int(clock[0].timestamp()))
+        entry.last_run_at = entry.schedule.now()
+    return {time for time in times if time < END.timestamp()}
+
+
+def through_redis(value):
+    return RedBeatSchedulerEntry.decode_definition(json.dumps(value, cls=RedBeatJSONEncoder))
+
+
+@pytest.mark.parametrize("zone", ZONES)
+@pytest.mark.parametrize("text", [text for text in CELERY if isinstance(text, str)])
+def test_a_year_of_redbeat(text, zone):
+    app, clock = Celery(set_as_current=False), [START]
+    app.conf.update(timezone=zone, redbeat_redis_url="redis://unused.invalid")
+    minute, hour, day, month, weekday = text.split()
+    stored = through_redis(crontab(minute, hour, weekday, day, month))
+    entry = RedBeatSchedulerEntry("entry", "task", stored, app=app)
+    translated = celery_entries.translate(entry.schedule)
+    entry.schedule.nowfun = lambda: clock[0].astimezone(ZoneInfo(zone))
+    actual, expected = redbeat_times(entry, clock), expected_times(translated)
+
+    def has_jitter(second):
+        clock[0] = datetime.fromtimestamp(second, UTC)
+        return "jitter" in celery_entries.translate_for_redbeat(entry.schedule)
+
+    assert sum(map(has_jitter, sorted(expected)[:: len(expected) // 12 or 1])) <= 2
+    for due in filter(has_jitter, expected - actual):
+        late = {run for run in range(due, due + 3_601, 1_800) if run in actual}
+        if (late or due + 3_600 >= END.timestamp()) and has_jitter(due + 7_200):
+            actual = actual - (late - expected) | {due}
+    assert_agree(translated, actual, zone)
 
 
 @pytest.mark.parametrize("zone", ZONES)

@@ -1,14 +1,16 @@
 """The inventory of Celery beat, with its own scheduler, django-celery-beat or RedBeat."""
 
 from collections.abc import Iterator
-from datetime import UTC, datetime
-from functools import partial
+from datetime import UTC, datetime, timedelta, tzinfo
+from functools import lru_cache, partial
 from typing import Any
 
 from celery.schedules import maybe_schedule
 
 from .inventory import Entry
 from .schedules import Schedule, build_entry, every, listed, oncalendar
+
+HOUR = timedelta(hours=1)
 
 
 def list_entries(scheduler: Any) -> list[Entry]:
@@ -51,6 +53,35 @@ def translate(schedule: Any) -> Schedule:
     raise ValueError(f"{type(schedule).__name__} schedules cannot be translated")
 
 
+def translate_for_redbeat(schedule: Any) -> Schedule:
+    """Translate a schedule. RedBeat starts the first run after clocks go back an hour late."""
+    translated = translate(schedule)
+    if "oncalendar" in translated:
+        now = schedule.now()
+        zone = now.tzinfo
+        change = _find_last_setback(zone, int(now.timestamp()) // 3_600)
+        # The late run may still wait in its queue, so this lasts for some hours more.
+        if change and schedule.remaining_estimate((change + HOUR).astimezone(zone)) > -3 * HOUR:
+            return translated | {"jitter": "1h"}
+    return translated
+
+
+@lru_cache(maxsize=8)
+def _find_last_setback(zone: tzinfo, hours_since_epoch: int) -> datetime | None:
+    """Return when a zone's clocks last went back, to the hour; ``None`` if not within a year."""
+
+    def offset(moment: datetime) -> timedelta:
+        return moment.astimezone(zone).utcoffset() or timedelta()
+
+    moment = datetime.fromtimestamp(hours_since_epoch * 3_600, UTC)
+    for step, count in ((24 * HOUR, 366), (HOUR, 24)):
+        earlier = (moment - number * step for number in range(count))
+        if not (found := next((at for at in earlier if offset(at - step) > offset(at)), None)):
+            return None
+        moment = found
+    return moment
+
+
 def _translate_configured(fields: Any, app: Any) -> Schedule:
     return translate(maybe_schedule(fields["schedule"], app=app))
 
@@ -71,6 +102,10 @@ def _is_future(moment: datetime) -> bool:
     return moment.replace(tzinfo=moment.tzinfo or UTC) > datetime.now(UTC)
 
 
+def _translate_stored(fields: Any, app: Any) -> Schedule:
+    return translate_for_redbeat(maybe_schedule(fields["schedule"], app=app))
+
+
 def _list_redbeat(scheduler: Any) -> Iterator[Entry]:
     # `scheduler.schedule` has only the entries that are about to run.
     from redbeat.schedulers import get_redis
@@ -82,5 +117,5 @@ def _list_redbeat(scheduler: Any) -> Iterator[Entry]:
         definitions = pipeline.execute()
     for definition in filter(None, definitions):
         fields = scheduler.Entry.decode_definition(definition)
-        stored = partial(_translate_configured, fields, scheduler.app)
+        stored = partial(_translate_stored, fields, scheduler.app)
         yield build_entry(fields["name"], stored, enabled=fields.get("enabled", True))
