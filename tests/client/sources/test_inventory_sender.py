@@ -2,6 +2,7 @@
 
 import json
 import threading
+from functools import partial
 
 import httpx
 
@@ -14,7 +15,8 @@ ENTRIES = [{"key": "b"}, {"key": "a"}]
 
 def sender_to(respond):
     http = httpx.Client(transport=httpx.MockTransport(respond))
-    return InventorySender(Client("http://tocsin.test", key="k", http=http), "shop", "celery")
+    client = Client("http://tocsin.test", key="k", http=http)
+    return InventorySender(partial(client.request, "PUT"), "shop", "celery")
 
 
 def test_entries_are_sent_only_when_the_server_asks_for_them():

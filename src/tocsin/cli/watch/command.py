@@ -69,11 +69,11 @@ def watch_kubernetes(
         raise usage_error("this command needs the extra kubernetes", hint=hint)
     from tocsin.cli.watch.kubernetes.streams import connect
     from tocsin.cli.watch.kubernetes.watcher import watch
-    from tocsin.cli.watch.sender import SourceSender
+    from tocsin.cli.watch.reporter import Reporter
 
     api = connect(kubeconfig, context)
     # The first process of a container ignores a signal that it has no handler for.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     with Client(server) as client:
-        sender = SourceSender(client, name, kind="kubernetes", interval=period)
-        watch(api, sender, namespace=kube_namespace, timezone=timezone)
+        reporter = Reporter(client, name, kind="kubernetes", interval=period)
+        watch(api, reporter, namespace=kube_namespace, timezone=timezone)

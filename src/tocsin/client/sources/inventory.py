@@ -6,9 +6,10 @@ import threading
 import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Any
+from urllib.parse import quote
 
-from .._sync.client import Client
 from ..log import log
 
 Entry = Mapping[str, Any]
@@ -17,12 +18,20 @@ DEFAULT_INTERVAL = 15.0
 
 
 class InventorySender:
-    """One instance of a source. Errors are logged when they change, and never raised."""
+    """One instance of a source. Its problems are logged when they change."""
 
     def __init__(
-        self, client: Client, source: str, kind: str, *, interval: float = DEFAULT_INTERVAL
+        self,
+        put: Callable[[str, Mapping[str, Any]], Any],
+        source: str,
+        kind: str,
+        *,
+        interval: float = DEFAULT_INTERVAL,
+        warn: Callable[[str], None] = log.warning,
     ) -> None:
-        self._client, self._source, self._interval = client, source, interval
+        """``put`` sends a body to a path below ``/api/v1``, and returns the response's JSON."""
+        self._put = partial(put, f"/sources/{quote(source, safe='')}")
+        self._source, self._interval, self._warn = source, interval, warn
         self._envelope = {
             "kind": kind,
             "instance": str(uuid.uuid4()),
@@ -47,26 +56,33 @@ class InventorySender:
                     )
                     self._thread.start()
                 except Exception as error:  # noqa: BLE001  # silence holds the deadlines
-                    self._log_changes([f"its entries cannot be listed: {error}"])
+                    self.log_problems([f"its entries cannot be listed: {error}"])
         return self._due_at - now
 
-    def send(self, entries: Sequence[Entry]) -> None:
-        """Send the digest of the entries, and the entries too if the server lacks them."""
-        path = f"/sources/{self._source}"
+    def read_cursor(self) -> str | None:
+        """Return the cursor that an earlier instance left, if any; raises the request's errors."""
+        cursor: str | None = self._put(self._envelope)["cursor"]
+        return cursor
+
+    def send(self, entries: Sequence[Entry], cursor: str | None = None) -> bool:
+        """Send the entries' digest, and the entries if the server lacks them; return success."""
         try:
             ordered = sorted(entries, key=lambda entry: entry["key"])
-            text = json.dumps(ordered, sort_keys=True, default=str)
-            body = {**self._envelope, "digest": hashlib.sha256(text.encode()).hexdigest()}
-            response = self._client.request("PUT", path, body)
+            digest = hashlib.sha256(json.dumps(ordered, sort_keys=True, default=str).encode())
+            body = {**self._envelope, "digest": digest.hexdigest(), "cursor": cursor}
+            response = self._put(body)
             if response["entries_needed"]:
-                response = self._client.request("PUT", path, {**body, "entries": ordered})
+                response = self._put({**body, "entries": ordered})
             problems = [f"{found['key']}: {found['message']}" for found in response["warnings"]]
         except Exception as error:  # noqa: BLE001  # the next interval tries again
-            problems = [f"its inventory was not sent, and will be retried: {error}"]
-        self._log_changes(problems)
+            self.log_problems([f"its inventory was not sent, and will be retried: {error}"])
+            return False
+        self.log_problems(problems)
+        return True
 
-    def _log_changes(self, problems: Sequence[str]) -> None:
+    def log_problems(self, problems: Sequence[str]) -> None:
+        """Log those of the current problems that are new."""
         for problem in problems:
             if problem not in self._logged:
-                log.warning("source %s: %s", self._source, problem)
+                self._warn(f"source {self._source}: {problem}")
         self._logged = set(problems)

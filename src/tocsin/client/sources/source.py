@@ -22,7 +22,8 @@ class Source:
 
     def start(self, kind: str, list_entries: Callable[[], Sequence[Entry]]) -> Callable[[], float]:
         """Begin an instance; return its ``InventorySender.tick``."""
-        sender = InventorySender(self.client, self.name, kind, interval=self.interval)
+        put = partial(self.client.request, "PUT")
+        sender = InventorySender(put, self.name, kind, interval=self.interval)
         return partial(sender.tick, lambda: [{**self.fields, **entry} for entry in list_entries()])
 
     def run(self, key: str, run_id: str) -> Run:

@@ -3,7 +3,7 @@
 from typing import Any
 
 from tocsin.cli.watch.kubernetes.objects import Lease
-from tocsin.cli.watch.sender import Report
+from tocsin.cli.watch.reporter import Report
 from tocsin.domain.instant import Millis, format_instant
 
 KEY = "controller-manager"

@@ -17,6 +17,15 @@ _LISTS = frozenset({"tags", "channels"})
 _NUMBERS = frozenset({"failures", "misses"})
 _TEXTS = frozenset({"grace", "longest-run", "owner", "description"})
 _MAX_MESSAGE = 300
+_FAILURE_REASONS = frozenset(
+    {
+        "BackoffLimitExceeded",
+        "DeadlineExceeded",
+        "FailedIndexes",
+        "MaxFailedIndexesExceeded",
+        "PodFailurePolicy",
+    }
+)
 
 
 class CronJob(Struct, frozen=True):
@@ -38,6 +47,18 @@ class Job(Struct, frozen=True):
     ended_at: Millis | None
     failure: str | None
     has_retried: bool
+    is_manual: bool
+
+
+class Outcome(Struct, frozen=True):
+    """The event about the end of a scheduled Job. It outlasts the Job, by default for an hour."""
+
+    job: str
+    """The Job's UID."""
+    key: str
+    run: str
+    at: Millis
+    failure: str | None
 
 
 class Pod(Struct, frozen=True):
@@ -117,10 +138,25 @@ def read_job(resource: Object) -> Job | None:
             )
             failure = (_describe(condition) or "Failed") if condition["type"] == "Failed" else None
     # Unlike a UID, a name can be derived once its Job is gone. Manual Jobs may reuse theirs.
-    is_scheduled = metadata["name"].removeprefix(f"{owner['name']}-").isdecimal()
-    run = metadata["name"] if is_scheduled else metadata["uid"]
+    is_manual = (
+        metadata.get("annotations", {}).get("cronjob.kubernetes.io/instantiate") == "manual"
+        or not metadata["name"].removeprefix(f"{owner['name']}-").isdecimal()
+    )
+    run = metadata["uid"] if is_manual else metadata["name"]
     created_at = parse_instant(metadata["creationTimestamp"])
-    return Job(owner["uid"], run, created_at, ended_at, failure, bool(status.get("failed")))
+    has_retried = bool(status.get("failed"))
+    return Job(owner["uid"], run, created_at, ended_at, failure, has_retried, is_manual)
+
+
+def read_outcome(event: Object) -> Outcome | None:
+    """Read a Job's event; ``None`` unless it ends a Job that is named like a scheduled one."""
+    job, is_success = event["involvedObject"], event.get("reason") == "Completed"
+    cron_job, _, minute = job.get("name", "").rpartition("-")
+    is_end = is_success or event.get("reason") in _FAILURE_REASONS
+    if not (is_end and minute.isdecimal() and (at := _read_time(event, "firstTimestamp"))):
+        return None
+    key, failure = f"{job.get('namespace')}.{cron_job}", None if is_success else _describe(event)
+    return Outcome(job.get("uid", ""), key, job["name"], at, failure)
 
 
 def read_pod(resource: Object) -> Pod | None:

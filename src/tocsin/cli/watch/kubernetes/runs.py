@@ -1,16 +1,19 @@
 """Derive reports from the changes of CronJobs, Jobs and pods."""
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, Literal
 
 from msgspec import Struct
 
-from tocsin.cli.watch.kubernetes.objects import CronJob, Job, Pod, scheduled_run
-from tocsin.cli.watch.sender import Report
-from tocsin.domain.instant import SECOND, Millis
+from tocsin.cli.watch.kubernetes.objects import CronJob, Job, Outcome, Pod, scheduled_run
+from tocsin.cli.watch.reporter import Report
+from tocsin.domain.instant import MINUTE, SECOND, Millis
 
 SETTLE: Millis = SECOND
 """How long a result waits for changes of its pods and CronJob, which come by other connections."""
+
+REPLAY_MARGIN: Millis = MINUTE
+"""Results are not seen in the order of their times. Tocsin ignores those that it already has."""
 
 MAX_OBSTACLES = 5
 """How many different reasons for waiting are reported per run."""
@@ -44,7 +47,12 @@ class RunTracker:
         self._pods: dict[str, dict[str, Pod]] = {}
         self._pod_jobs: dict[str, str] = {}
         self._successes: dict[str, Millis] = {}
+        self._outcomes: dict[str, Outcome] = {}
         self._had_gap = False
+        self._gap = range(0)
+        """The times of results that the last gap may have hidden."""
+        self._seen_until = since
+        """Earlier results have been seen, even if a watch has hung unnoticed."""
 
     def set_cron_job(self, uid: str, cron_job: CronJob | None) -> None:
         """Record a CronJob's change or deletion."""
@@ -83,6 +91,15 @@ class RunTracker:
         for uid, job in jobs.items():
             self.set_job(uid, job)
 
+    def add_outcome(self, _uid: str, outcome: Outcome | None) -> None:
+        """Record the event about a Job's end."""
+        if outcome is not None:
+            self._outcomes[outcome.job] = outcome
+
+    def add_outcomes(self, outcomes: dict[str, Outcome]) -> None:
+        """Record a list of such events."""
+        self._outcomes |= {outcome.job: outcome for outcome in outcomes.values()}
+
     def set_pod(self, uid: str, pod: Pod | None) -> None:
         """Record a pod's change or deletion. Its run keeps what a deleted pod has shown."""
         if pod is not None:
@@ -113,7 +130,10 @@ class RunTracker:
 
     def take_reports(self, now: Millis) -> list[Report]:
         """Return what has happened since the last call."""
-        reports: list[Report] = []
+        if self._had_gap:
+            self._gap = range(self._seen_until, now + SETTLE)
+        self._seen_until = max(self._since, now - self._obstacle_after - REPLAY_MARGIN)
+        reports = list(self._unseen_outcomes())
         for uid, run in list(self._runs.items()):
             cron_job, waiting = self._cron_jobs.get(run.job.cron_job), self._read_pods(uid, run)
             if run.job.ended_at is None and not run.is_deleted:
@@ -121,7 +141,8 @@ class RunTracker:
             elif run.report_at is None:
                 run.report_at = now + SETTLE
             elif run.report_at <= now:
-                reports += self._result(cron_job, run, waiting, now) if cron_job else ()
+                outcome = self._outcomes.pop(uid, None)
+                reports += self._result(cron_job, run, outcome, waiting, now) if cron_job else ()
                 del self._runs[uid]
                 if not run.is_deleted:
                     self._ended.add(uid)
@@ -150,6 +171,8 @@ class RunTracker:
     def _progress(
         self, cron_job: CronJob, run: _Run, waiting: str | None, now: Millis
     ) -> Iterator[Report]:
+        if run.job.is_manual:
+            return
         if run.started_at is not None and not run.is_start_reported:
             run.is_start_reported = True
             yield Report(cron_job.key, "started", run.job.run, run.started_at)
@@ -161,11 +184,20 @@ class RunTracker:
             yield Report(cron_job.key, "log", run.job.run, now, f"a pod cannot start: {waiting}")
 
     def _result(
-        self, cron_job: CronJob, run: _Run, waiting: str | None, now: Millis
+        self,
+        cron_job: CronJob,
+        run: _Run,
+        outcome: Outcome | None,
+        waiting: str | None,
+        now: Millis,
     ) -> Iterator[Report]:
         job = run.job
         ended_at, failure = job.ended_at, job.failure
+        if ended_at is None and outcome is not None:
+            ended_at, failure = outcome.at, outcome.failure
         if ended_at is None:
+            if job.is_manual:
+                return  # Somebody has cancelled it.
             if run.is_lost and (cron_job.succeeded_at or 0) >= job.created_at:
                 ended_at = cron_job.succeeded_at
             elif run.started_at is None:
@@ -180,16 +212,38 @@ class RunTracker:
         elif job.ended_at is not None and (cause := run.cause or waiting):
             failure = f"{cause}; {failure}"
         duration = max(0, ended_at - (run.started_at or job.created_at))
-        yield Report(
-            cron_job.key, "failed" if failure else "succeeded", job.run, ended_at, failure, duration
-        )
+        status: Literal["failed", "succeeded"] = "failed" if failure else "succeeded"
+        yield Report(cron_job.key, status, job.run, ended_at, failure, duration, job.is_manual)
+
+    def _unseen_outcomes(self) -> Iterator[Report]:
+        """Report the Jobs that came and went during a gap. Their events may arrive after it."""
+        owners: dict[str, str] = {}
+        for uid, outcome in list(self._outcomes.items()):
+            is_unseen = outcome.at in self._gap and uid not in self._ended
+            if uid in self._runs or (not is_unseen and outcome.at >= self._seen_until):
+                continue  # Its Job may still vanish in a gap.
+            del self._outcomes[uid]
+            if not is_unseen:
+                continue
+            owners = owners or {cron_job.key: uid for uid, cron_job in self._cron_jobs.items()}
+            if (owner := owners.get(outcome.key)) is None:
+                continue
+            # If the Job's end was reported, this must not be later, or it would count as a retry.
+            at = outcome.at - SECOND
+            if outcome.failure is None:
+                self._successes[owner] = max(outcome.at, self._successes.get(owner, 0))
+                yield Report(outcome.key, "succeeded", outcome.run, at)
+            else:
+                yield Report(outcome.key, "failed", outcome.run, at, outcome.failure)
 
     def _unseen_successes(self) -> Iterator[Report]:
-        """Report the last success of each CronJob whose Job came and went during a gap."""
+        """Report each CronJob's last success during a gap, if its Job and its event are gone."""
         known = dict(self._successes)
-        for run in self._runs.values():
+        for uid, run in self._runs.items():
             job = run.job
-            if job.failure is None and job.ended_at is not None:
+            if (outcome := self._outcomes.get(uid)) and outcome.failure is None:
+                known[job.cron_job] = max(outcome.at, known.get(job.cron_job, 0))
+            elif job.failure is None and job.ended_at is not None:
                 known[job.cron_job] = max(job.ended_at, known.get(job.cron_job, 0))
         for uid, cron_job in self._cron_jobs.items():
             at, scheduled_at = cron_job.succeeded_at, cron_job.scheduled_at or 0

@@ -13,7 +13,7 @@ from kubernetes.watch import Watch
 from kubernetes import client, config
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.watch.kubernetes.objects import Object
-from tocsin.cli.watch.sender import log
+from tocsin.cli.watch.reporter import log
 
 T = TypeVar("T")
 

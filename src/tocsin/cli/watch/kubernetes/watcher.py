@@ -9,27 +9,24 @@ from urllib.parse import quote
 
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.watch.kubernetes import controller, objects
-from tocsin.cli.watch.kubernetes.runs import SETTLE, RunTracker
+from tocsin.cli.watch.kubernetes.runs import REPLAY_MARGIN, SETTLE, RunTracker
 from tocsin.cli.watch.kubernetes.streams import Stream
-from tocsin.cli.watch.sender import SourceSender
-from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.cli.watch.reporter import Reporter
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.sources.names import monitor_name
 
 TICK = 0.25
 
-REPLAY_MARGIN: Millis = MINUTE
-"""Results are not seen in the order of their times. Tocsin ignores those that it already has."""
 
-
-def watch(api: Any, sender: SourceSender, *, namespace: str | None, timezone: str) -> NoReturn:
+def watch(api: Any, reporter: Reporter, *, namespace: str | None, timezone: str) -> NoReturn:
     """Follow a cluster. While any of its data is outdated, send nothing, which holds deadlines."""
-    cursor = sender.read_cursor()
+    cursor = reporter.read_cursor()
     since = now_ms() - SECOND if cursor is None else cursor - REPLAY_MARGIN
-    runs = RunTracker(since=since, obstacle_after=sender.interval)
-    manager = controller.ControllerTracker(tolerance=2 * sender.interval + SECOND)
+    runs = RunTracker(since=since, obstacle_after=reporter.interval)
+    manager = controller.ControllerTracker(tolerance=2 * reporter.interval + SECOND)
     lock = threading.Lock()
     streams = _create_streams(
-        api, runs, manager, lock, interval=sender.interval, namespace=namespace, timezone=timezone
+        api, runs, manager, lock, interval=reporter.interval, namespace=namespace, timezone=timezone
     )
     for stream in streams:
         threading.Thread(target=stream.run, name=stream.path, daemon=True).start()
@@ -50,17 +47,17 @@ def watch(api: Any, sender: SourceSender, *, namespace: str | None, timezone: st
             reports += manager.take_reports(now) if entries else ()
             has_controller, is_settling = manager.is_visible, runs.is_settling
         if changed is not None or has_controller != had_controller:
-            parent = monitor_name(sender.name, controller.KEY)
-            sender.set_entries(
+            parent = monitor_name(reporter.name, controller.KEY)
+            reporter.set_entries(
                 controller.with_controller(entries, parent) if has_controller else entries
             )
             had_controller = has_controller
         replay_until = replay_until or now + 3 * SETTLE
         # The results from a gap are sent together, in order, and before the inventory.
         if not (is_settling and now < replay_until):
-            sender.add_reports(reports)
+            reporter.add_reports(reports)
             reports.clear()
-            sender.step()
+            reporter.step()
 
 
 def _create_streams(
@@ -108,6 +105,14 @@ def _create_streams(
             read=objects.read_refusal,
             on_list=locked(partial(runs.set_pods, refusals=True)),
             on_change=locked(runs.set_pod),
+            optional=True,
+        ),
+        stream(
+            path=f"/api/v1{scope}/events",
+            selectors={"fieldSelector": "reason!=SuccessfulCreate,involvedObject.kind=Job"},
+            read=objects.read_outcome,
+            on_list=locked(runs.add_outcomes),
+            on_change=locked(runs.add_outcome),
             optional=True,
         ),
         stream(

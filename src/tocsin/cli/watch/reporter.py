@@ -1,13 +1,10 @@
 """A watcher's requests to Tocsin: its reports in order, and then its inventory."""
 
-import json
 import sys
 import time
 from collections import deque
 from collections.abc import Iterable
-from hashlib import sha256
 from typing import Any, Literal
-from uuid import uuid4
 
 from msgspec import Struct
 
@@ -16,6 +13,7 @@ from tocsin.cli.common.times import now_ms
 from tocsin.cli.remote.api import resource_path
 from tocsin.cli.remote.client import Client
 from tocsin.cli.remote.errors import ApiError
+from tocsin.client.sources.inventory import InventorySender
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import SECOND, Millis, format_instant
 from tocsin.domain.sources.names import monitor_name, source_tag
@@ -36,6 +34,7 @@ class Report(Struct, frozen=True):
     at: Millis
     error: str | None = None
     duration: Millis | None = None
+    manual: bool = False
 
 
 def log(message: str) -> None:
@@ -44,7 +43,7 @@ def log(message: str) -> None:
     sys.stderr.flush()
 
 
-class SourceSender:
+class Reporter:
     """Keeps a source's reports until Tocsin has them. Its cursor is the newest result's time."""
 
     def __init__(self, client: Client, name: str, *, kind: str, interval: Millis) -> None:
@@ -52,15 +51,18 @@ class SourceSender:
         self.name = name
         self.interval = interval
         self._client = client
-        self._identity = {"kind": kind, "instance": str(uuid4())}
+        self._inventory = InventorySender(
+            lambda path, body: client.call("PUT", path, body=body),
+            name,
+            kind,
+            interval=interval / SECOND,
+            warn=log,
+        )
         self._backlog: deque[Report] = deque(maxlen=MAX_BACKLOG)
         self._entries: list[dict[str, Any]] = []
-        self._digest = self._sent_digest = ""
         self._cursor = now_ms()
         self._contact_at = self._retry_at = 0.0
-        self._must_replay = False
-        self._problem: str | None = None
-        self._warnings: list[dict[str, str]] = []
+        self._must_replay = self._entries_changed = False
 
     def read_cursor(self) -> Millis | None:
         """Wait for Tocsin, and return the cursor that an earlier instance left, if any.
@@ -69,7 +71,7 @@ class SourceSender:
         """
         while True:
             try:
-                cursor = self._put()["cursor"] or ""
+                cursor = self._inventory.read_cursor() or ""
             except CommandFailed as error:
                 if isinstance(error, ApiError) and error.status < 500 and error.status != 429:
                     raise
@@ -83,8 +85,7 @@ class SourceSender:
 
     def set_entries(self, entries: list[dict[str, Any]]) -> None:
         """Replace the inventory."""
-        self._entries = entries
-        self._digest = sha256(json.dumps(entries).encode()).hexdigest()
+        self._entries, self._entries_changed = entries, True
 
     def add_reports(self, reports: Iterable[Report]) -> None:
         """Append reports to the backlog, oldest first."""
@@ -94,22 +95,26 @@ class SourceSender:
         """Send the backlog, and the inventory if it is due. After an error, wait an interval."""
         if time.monotonic() < self._retry_at:
             return
-        try:
-            # A paused monitor would ignore the run that a resumed entry starts at once.
-            if self._backlog and self._digest != self._sent_digest and not self._must_replay:
-                self._send_inventory()
-            while self._backlog:
-                self._send_report(self._backlog[0])
-                self._backlog.popleft()
-            if time.monotonic() >= self._contact_at:
-                self._send_inventory()
-        except CommandFailed as error:
-            self._log_problem(error)
+        if not self._send_in_order():
             self._must_replay = True
             self._retry_at = time.monotonic() + self.interval / SECOND
 
+    def _send_in_order(self) -> bool:
+        # A paused monitor would ignore the run that a resumed entry starts at once.
+        entries_first = self._backlog and self._entries_changed and not self._must_replay
+        if entries_first and not self._send_inventory():
+            return False
+        try:
+            while self._backlog:
+                self._send_report(self._backlog[0])
+                self._backlog.popleft()
+        except CommandFailed as error:
+            self._log_problem(error)
+            return False
+        return time.monotonic() < self._contact_at or self._send_inventory()
+
     def _send_report(self, report: Report) -> None:
-        body = {
+        body: dict[str, object] = {
             "status": report.status,
             "run": report.run,
             "at": format_instant(report.at),
@@ -118,6 +123,8 @@ class SourceSender:
         }
         if report.duration is not None:
             body["duration"] = format_duration(report.duration)
+        if report.manual:
+            body["manual"] = True
         path = resource_path("monitors", monitor_name(self.name, report.key), "reports")
         try:
             headers = {"Tocsin-Sent-At": format_instant(now_ms())}
@@ -129,30 +136,15 @@ class SourceSender:
         if report.status in {"succeeded", "failed"}:
             self._cursor = max(self._cursor, min(report.at, now_ms()))
 
-    def _send_inventory(self) -> None:
+    def _send_inventory(self) -> bool:
         began = time.monotonic()
-        fields = {
-            "digest": self._digest,
-            "interval": format_duration(self.interval),
-            "cursor": str(self._cursor),
-        }
-        response = self._put(**fields)
-        if response["entries_needed"]:
-            response = self._put(**fields, entries=self._entries)
-        if self._problem or self._digest != self._sent_digest:
+        if not self._inventory.send(self._entries, str(self._cursor)):
+            return False
+        if self._must_replay or self._entries_changed:
             log(f"source {self.name}: sent {len(self._entries):,} entries")
-        for warning in response["warnings"]:
-            if warning not in self._warnings:
-                log(f"warning: {warning['key']}: {warning['message']}")
-        self._warnings, self._sent_digest = response["warnings"], self._digest
-        self._problem, self._must_replay = None, False
+        self._must_replay = self._entries_changed = False
         self._contact_at = began + self.interval / SECOND
-
-    def _put(self, **fields: object) -> Any:
-        path = resource_path("sources", self.name)
-        return self._client.call("PUT", path, body={**self._identity, **fields})
+        return True
 
     def _log_problem(self, error: CommandFailed) -> None:
-        if (problem := "; ".join(error.reasons)) != self._problem:
-            log(f"{problem}; retrying")
-        self._problem = problem
+        self._inventory.log_problems([f"{'; '.join(error.reasons)}; retrying"])
