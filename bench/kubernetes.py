@@ -28,7 +28,7 @@ def run(bench: Bench) -> list[Figure]:
             return any(source["entries"] == count for source in node.get("/sources")["items"])
 
         began = time.monotonic()
-        with watching(node, KEY, plane.kubeconfig()) as watcher:
+        with watching(node, KEY, f"--kubeconfig={plane.kubeconfig()}") as watcher:
             wait_until(is_adopted, "every CronJob has a monitor", timeout=300, poll=0.25)
             figures.add("from its start to all monitors", "s", time.monotonic() - began)
             figures.add("CPU until then", "s", cpu_seconds(watcher.pid))

@@ -1,5 +1,7 @@
 """The chart's watcher of CronJobs. tests/watchers uses its role in a real cluster."""
 
+from hashlib import sha256
+
 import kubernetes_validate
 import pytest
 import yaml
@@ -36,6 +38,7 @@ def test_the_watcher_is_valid_with_every_value_set():
     key = {"name": "watcher", "key": "key"}
     values = {"enabled": True, "keySecret": key, "args": ["--name", "production"]}
     watcher = render_watcher(ALL | {"watcher": values})
+    assert "Secret" not in watcher
     for document in watcher.values():
         kubernetes_validate.validate(document, "1.37", strict=True)
     [container] = watcher["Deployment"]["spec"]["template"]["spec"]["containers"]
@@ -43,6 +46,23 @@ def test_the_watcher_is_valid_with_every_value_set():
     assert container["env"][1]["valueFrom"] == {"secretKeyRef": key}
 
 
-def test_a_watcher_without_a_key_is_rejected():
-    result = helm("template", "tocsin", str(CHART), values=ALL | {"watcher": {"enabled": True}})
-    assert "watcher.keySecret: the watcher needs a key" in result.stderr
+def test_the_watcher_gets_only_a_generated_key_which_the_nodes_get_too():
+    result = helm("template", "tocsin", str(CHART), values=ENABLED)
+    found = {
+        (document["kind"], document["metadata"]["name"]): document
+        for document in yaml.safe_load_all(result.stdout)
+    }
+    key = found["Secret", "tocsin-watcher"]["data"]["TOCSIN_WATCHER_KEY"]
+    nodes, watcher = (
+        found["Deployment", name]["spec"]["template"] for name in ("tocsin", "tocsin-watcher")
+    )
+    assert {"secretRef": {"name": "tocsin-watcher"}} in nodes["spec"]["containers"][0]["envFrom"]
+    [container] = watcher["spec"]["containers"]
+    reference = {"name": "tocsin-watcher", "key": "TOCSIN_WATCHER_KEY"}
+    assert container["env"][1:] == [
+        {"name": "TOCSIN_KEY", "valueFrom": {"secretKeyRef": reference}}
+    ]
+    assert "envFrom" not in container
+    for pod in (nodes, watcher):
+        checksum = pod["metadata"]["annotations"]["checksum/watcher-key"]
+        assert checksum == sha256(key.encode()).hexdigest()

@@ -54,6 +54,17 @@ def ask(node: Tocsin, key: str | None, path: str = "/api/v1/session") -> httpx.R
     return httpx.get(f"http://127.0.0.1:{node.port}{path}", headers=headers, trust_env=False)
 
 
+def test_the_watchers_key_only_reports_and_stays_revoked(node: Callable[..., Any]) -> None:
+    secret = "w" * 32
+    server = node(env={"TOCSIN_WATCHER_KEY": secret}).start()
+    (key,) = (key for key in server.get("/keys")["items"] if key["name"] == "watcher")
+    assert (key["actions"], key["namespace"]) == (["ping"], "default")
+    assert ask(server, secret, "/api/v1/jobs").status_code == 403
+    server.client.delete(f"/api/v1/keys/{key['id']}").raise_for_status()
+    server.kill()
+    assert ask(server.start(), secret, "/api/v1/jobs").status_code == 401
+
+
 def tocsin(home: Path, *args: str, **env: str) -> subprocess.CompletedProcess[str]:
     """Run a command as a person of this home."""
     env = clean_environment({"XDG_CONFIG_HOME": str(home / "config"), **env})

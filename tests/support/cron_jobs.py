@@ -35,18 +35,36 @@ class ControlPlane:
         self.folder, self.client, self._spawn = folder, client, spawn
         self.controller = None
 
-    def kubeconfig(self, token="admin", *, port=None):
+    def kubeconfig(self, *, port=None):
         server = f"https://127.0.0.1:{port or self.client.base_url.port}"
         cluster = {"server": server, "certificate-authority": str(self.folder / "ca.crt")}
-        path = self.folder / f"kubeconfig-{abs(hash((token, port)))}"
+        path = self.folder / f"kubeconfig-{port}"
         config = {
             "current-context": "test",
             "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
             "clusters": [{"name": "test", "cluster": cluster}],
-            "users": [{"name": "test", "user": {"token": token}}],
+            "users": [{"name": "test", "user": {"token": "admin"}}],
         }
         path.write_text(json.dumps(config))
         return path
+
+    def pod_environment(self, token):
+        """What a kubelet gives a pod. Only the paths of its files differ."""
+        folder = self.folder / "pod"
+        folder.mkdir(exist_ok=True)
+        (folder / "token").write_text(token)
+        (folder / "sitecustomize.py").write_text(
+            "from kubernetes.config import incluster_config as paths\n"
+            f"paths.SERVICE_TOKEN_FILENAME = {str(folder / 'token')!r}\n"
+            f"paths.SERVICE_CERT_FILENAME = {str(self.folder / 'ca.crt')!r}\n"
+        )
+        return {
+            "KUBERNETES_SERVICE_HOST": "127.0.0.1",
+            "KUBERNETES_SERVICE_PORT": str(self.client.base_url.port),
+            "KUBECONFIG": "",
+            "HOME": str(folder),
+            "PYTHONPATH": str(folder),
+        }
 
     def start_controller(self):
         self.controller = self._spawn(
@@ -79,6 +97,20 @@ class Namespace:
         status = {"lastScheduleTime": "2020-01-01T00:00:00Z"}
         self.call("PATCH", f"{self.batch}/cronjobs/{name}/status", {"status": status})
 
+    def run_manually(self, name, job):
+        """Do what `kubectl create job --from` does, and return the pod."""
+        parent = self.call("GET", f"{self.batch}/cronjobs/{name}")
+        owner = {"apiVersion": "batch/v1", "kind": "CronJob", "name": name}
+        metadata = {
+            "name": job,
+            "annotations": {"cronjob.kubernetes.io/instantiate": "manual"},
+            "ownerReferences": [owner | {"uid": parent["metadata"]["uid"]}],
+        }
+        self.call(
+            "POST", f"{self.batch}/jobs", parent["spec"]["jobTemplate"] | {"metadata": metadata}
+        )
+        return self.pod(job)
+
     def pod(self, name):
         """Wait for a pending pod of a CronJob, and return its name."""
 
@@ -110,11 +142,12 @@ def control_plane(folder):
 
 
 @contextmanager
-def watching(node, key, kubeconfig, *options):
+def watching(node, key, *options, env=None):
     """Run ``tocsin watch kubernetes``. It writes to `watcher.log` in the node's folder."""
     server = f"http://127.0.0.1:{node.port}"
-    command = [*tocsin_command(), "watch", "kubernetes", f"--kubeconfig={kubeconfig}", *options]
-    env = clean_environment({"TOCSIN_SERVER": server, "TOCSIN_KEY": key, "NO_PROXY": "127.0.0.1"})
+    command = [*tocsin_command(), "watch", "kubernetes", *options]
+    own = {"TOCSIN_SERVER": server, "TOCSIN_KEY": key, "NO_PROXY": "127.0.0.1"}
+    env = clean_environment(own | (env or {}))
     with (node.home / "watcher.log").open("ab") as log:
         process = subprocess.Popen([*die_together(), *command], env=env, stdout=log, stderr=log)
     try:

@@ -2,11 +2,11 @@
 
 import json
 import signal
+from base64 import b64decode
 from contextlib import ExitStack
 from itertools import count
 
 import pytest
-import yaml
 
 from tests.deploy.helm import CHART, helm
 from tests.support.cron_jobs import LEAP_DAY, Namespace, control_plane, watching
@@ -44,10 +44,10 @@ class Scene:
             "/keys", {"name": "watcher", "role": "operator", "actions": ["ping"]}
         )["key"]
 
-    def watch(self, *options, token="admin", everywhere=False, port=None):
-        scope = () if everywhere else (f"--kube-namespace={self.cluster.name}",)
-        config = self.plane.kubeconfig(token, port=port)
-        started = watching(self.node, self.key, config, "--interval=1s", *scope, *options)
+    def watch(self, *options, port=None):
+        config = self.plane.kubeconfig(port=port)
+        scope = f"--kubeconfig={config}", f"--kube-namespace={self.cluster.name}"
+        started = watching(self.node, self.key, "--interval=1s", *scope, *options)
         return self.stack.enter_context(started)
 
     def monitor(self, name):
@@ -165,12 +165,7 @@ def test_a_failure_during_an_outage_of_the_watcher_counts_once_and_a_manual_job_
     scene.assert_one_alert("backup", "failed", "exited with status 3")
     assert scene.node.get("/incidents")["items"][0]["subjects"][0]["count"] == 1
 
-    parent = scene.cluster.call("GET", f"{scene.cluster.batch}/cronjobs/backup")
-    owner = {"apiVersion": "batch/v1", "kind": "CronJob", "name": "backup"}
-    owners = [owner | {"uid": parent["metadata"]["uid"]}]
-    job = parent["spec"]["jobTemplate"] | {"metadata": {"name": "again", "ownerReferences": owners}}
-    scene.cluster.call("POST", f"{scene.cluster.batch}/jobs", job)
-    scene.cluster.finish(scene.cluster.pod("again"))
+    scene.cluster.finish(scene.cluster.run_manually("backup", "again"))
     scene.wait("backup", "up")
 
 
@@ -280,25 +275,70 @@ def test_a_partition_from_kubernetes_silences_the_source_and_does_not_alert(scen
 
 @exhaustive
 @pytest.mark.needs("helm")
-def test_the_role_of_the_chart_suffices_and_without_it_the_watcher_is_silent(scene):
+def test_the_installed_chart_gives_the_watcher_the_rights_that_it_needs_and_no_more(scene):
+    call, cluster, node = scene.cluster.call, scene.cluster, scene.node
     values = {"image": {"repository": "t"}, "existingSecret": "t", "watcher": {"enabled": True}}
-    options = f"--namespace={scene.cluster.name}", "--show-only=templates/watcher.yaml"
-    rendered = helm("template", "tocsin", str(CHART), *options, values=values)
-    account, role, binding, deployment = yaml.safe_load_all(rendered.stdout)
-    call, rbac = scene.cluster.call, "/apis/rbac.authorization.k8s.io/v1"
-    call("POST", f"{scene.cluster.core}/serviceaccounts", account)
-    call("POST", f"{rbac}/clusterroles", role)
-    call("POST", f"/apis/apps/v1/namespaces/{scene.cluster.name}/deployments", deployment)
-    path = f"{scene.cluster.core}/serviceaccounts/tocsin-watcher/token"
-    scene.watch(token=call("POST", path, {})["status"]["token"], everywhere=True)
-    log = scene.node.home / "watcher.log"
-    wait_until(lambda: 'cannot list resource "cronjobs"' in log.read_text(), "the refusal")
-    assert scene.node.get("/sources")["items"] == []
 
-    call("POST", f"{rbac}/clusterrolebindings", binding)
-    scene.cluster.finish(begin(scene, "backup"), 2, "Error")
+    def install():
+        options = f"--namespace={cluster.name}", f"--kubeconfig={scene.plane.kubeconfig()}"
+        result = helm("upgrade", "--install", "tocsin", str(CHART), *options, values=values)
+        assert result.returncode == 0, result.stderr
+        secret = call("GET", f"{cluster.core}/secrets/tocsin-watcher")["data"]
+        return {name: b64decode(value).decode() for name, value in secret.items()}
+
+    node.env |= (secret := install())
+    assert install() == secret, "an upgrade keeps the key"
+    node.kill()
+    node.start()
+    key = secret["TOCSIN_WATCHER_KEY"]
+    headers = {"Authorization": f"Bearer {key}"}
+    assert node.client.get("/api/v1/jobs", headers=headers).status_code == 403
+
+    bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
+    binding = call("GET", f"{bindings}/{cluster.name}:tocsin-watcher")
+    call("DELETE", f"{bindings}/{binding['metadata']['name']}")
+    token = call("POST", f"{cluster.core}/serviceaccounts/tocsin-watcher/token", {})["status"]
+    env = scene.plane.pod_environment(token["token"])
+    scene.stack.enter_context(watching(node, key, "--interval=1s", env=env))
+    log = node.home / "watcher.log"
+    wait_until(lambda: 'cannot list resource "cronjobs"' in log.read_text(), "the refusal")
+    assert node.get("/sources")["items"] == []
+
+    call("POST", bindings, binding | {"metadata": {"name": binding["metadata"]["name"]}})
+    cluster.finish(begin(scene, "backup"), 2, "Error")
     scene.assert_one_alert("backup", "failed", "exited with status 2")
     assert scene.monitor("backup")["parent"] == "kubernetes.controller-manager"
+
+
+@exhaustive
+def test_jobs_that_come_and_go_while_the_watcher_is_away_count_with_their_results(scene):
+    cluster, watcher = scene.cluster, scene.watch()
+    for name in ("works", "fails"):
+        cluster.create(name, job={"ttlSecondsAfterFinished": 0})
+        scene.wait(name, "new")
+    watcher.kill()
+    for name, code in (("works", 0), ("fails", 1)):
+        cluster.make_due(name)
+        cluster.finish(cluster.pod(name), code)
+    wait_until(lambda: not cluster.call("GET", f"{cluster.batch}/jobs")["items"], "no Job is left")
+    # Whether Kubernetes records it before the Job is deleted is a race.
+    status = {"status": {"lastSuccessfulTime": None}}
+    cluster.call("PATCH", f"{cluster.batch}/cronjobs/works/status", status)
+    scene.watch()
+    scene.wait("works", "up")
+    scene.assert_one_alert("fails", "failed", "BackoffLimitExceeded")
+    assert (scene.statuses("works"), scene.statuses("fails")) == (["succeeded"], ["failed"])
+
+
+@exhaustive
+def test_a_manual_job_does_not_move_the_due_time(scene):
+    scene.watch()
+    scene.cluster.create("backup", "@every 1h")
+    scene.wait("backup", "new")
+    due = scene.monitor("backup")["due_at"]
+    scene.cluster.finish(scene.cluster.run_manually("backup", "backup-1"))
+    scene.wait("backup", "up")
+    assert scene.monitor("backup")["due_at"] == due
 
 
 @exhaustive

@@ -105,8 +105,8 @@ networkPolicy:
 # Monitors every CronJob of this cluster; see docs/monitoring/kubernetes.md of Tocsin.
 watcher:
   enabled: false
-  # A key of Tocsin with the action ping: {name: tocsin-watcher, key: key}. By default
-  # TOCSIN_BOOTSTRAP_KEY of the chart's secret, which is an admin's.
+  # A key of Tocsin with the action ping: {name: tocsin-watcher, key: key}. By default the chart
+  # generates one. Set this if a tool such as Argo CD only renders the chart.
   keySecret: {}
   # More options of `tocsin watch kubernetes`, such as [--name, production].
   args: []

@@ -513,13 +513,16 @@ class Node:
 
     async def _ensure_first_key(self) -> None:
         settings = self._settings
+        keys = self._services.keys.with_scope(CallerScope(namespace=ALL_NAMESPACES))
         await ensure_first_key(
             self._store,
-            self._services.keys.with_scope(CallerScope(namespace=ALL_NAMESPACES)),
+            keys,
             bootstrap_key=settings.bootstrap_key,
             url=self._url,
             announce=settings.log_format != "json",
         )
+        if settings.watcher_key is not None:
+            await keys.ensure_watcher_key(settings.watcher_key)
 
     async def _add_demo_jobs(self) -> None:
         usage = await self._store.storage_usage()

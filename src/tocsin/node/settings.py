@@ -145,6 +145,15 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         description="First admin key of a new database, instead of a random one. Visible ASCII "
         "characters, of which at least 32 should be random.",
     )
+    watcher_key: str | None = Field(
+        None,
+        repr=False,
+        min_length=32,
+        max_length=200,
+        pattern=r"^[\x21-\x7e]*$",
+        description="Random text that becomes the key `watcher`, which can only report in the "
+        "default namespace. The Helm chart sets it.",
+    )
     trusted_proxies: Annotated[str, AfterValidator(checks.validate_networks)] = Field(
         "",
         description="Comma-separated proxy addresses and networks whose `X-Forwarded-For` and "
@@ -529,7 +538,9 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     log_file_count: int = Field(5, ge=0, le=1_000, description="Rotated log files to keep.")
 
-    @field_validator("bootstrap_key", "compat_key", "secret_key", "redis", mode="before")
+    @field_validator(
+        "bootstrap_key", "compat_key", "secret_key", "watcher_key", "redis", mode="before"
+    )
     @classmethod
     def _none_if_empty(cls, text: object, field: ValidationInfo) -> object:
         if text == "change-me" and field.field_name in _GENERATE_COMMANDS:

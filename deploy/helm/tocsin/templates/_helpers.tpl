@@ -37,6 +37,21 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- .Values.existingSecret | default (include "tocsin.fullname" .) -}}
 {{- end }}
 
+{{/*
+The key that the chart generates for its watcher, in base64; empty if it generates none. An upgrade
+keeps the installed one. It is noted in the values, so that every template gets the same.
+*/}}
+{{- define "tocsin.watcherKey" -}}
+{{- if and .Values.watcher.enabled (not .Values.watcher.keySecret) -}}
+{{- if not .Values.watcher.generatedKey -}}
+{{- $installed := lookup "v1" "Secret" .Release.Namespace (printf "%s-watcher" (include "tocsin.fullname" .)) -}}
+{{- $new := printf "tcs_%s" (randAlphaNum 48) | b64enc -}}
+{{- $_ := set .Values.watcher "generatedKey" (dig "data" "TOCSIN_WATCHER_KEY" $new $installed) -}}
+{{- end -}}
+{{- .Values.watcher.generatedKey -}}
+{{- end -}}
+{{- end }}
+
 {{/* The variables of a map, as text. Helm reads numbers as floats: 2000000 would be 2e+06. */}}
 {{- define "tocsin.variables" -}}
 {{- range $name, $value := . }}
@@ -59,7 +74,7 @@ it: an ingress would show the figures to everybody.
 
 {{/* The variables that are not secret, as YAML. */}}
 {{- define "tocsin.settings" -}}
-{{- $secrets := list "TOCSIN_BOOTSTRAP_KEY" "TOCSIN_SECRET_KEY" "TOCSIN_COMPAT_KEY" "TOCSIN_ETCD_PASSWORD" "TOCSIN_OIDC_CLIENT_SECRET" "TOCSIN_VAULT_CREDENTIAL" "PGPASSWORD" -}}
+{{- $secrets := list "TOCSIN_BOOTSTRAP_KEY" "TOCSIN_SECRET_KEY" "TOCSIN_COMPAT_KEY" "TOCSIN_ETCD_PASSWORD" "TOCSIN_OIDC_CLIENT_SECRET" "TOCSIN_VAULT_CREDENTIAL" "TOCSIN_WATCHER_KEY" "PGPASSWORD" -}}
 {{- $urlWithPassword := `(?i)://[^:/@\s]*:[^@\s]+@|[?&](ssl)?password=` -}}
 {{- range $name, $value := .Values.settings -}}
 {{- if or (has $name $secrets) (regexMatch $urlWithPassword (toString $value)) -}}

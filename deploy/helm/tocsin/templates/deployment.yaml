@@ -20,6 +20,9 @@ spec:
         # A change of a setting replaces the pods.
         checksum/settings: {{ include "tocsin.settings" . | sha256sum }}
         checksum/secret: {{ toJson .Values.secret | sha256sum }}
+        {{- with include "tocsin.watcherKey" . }}
+        checksum/watcher-key: {{ sha256sum . }}
+        {{- end }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ include "tocsin.fullname" . }}
@@ -74,6 +77,10 @@ spec:
                 name: {{ include "tocsin.fullname" . }}
             - secretRef:
                 name: {{ include "tocsin.secretName" . }}
+            {{- if include "tocsin.watcherKey" . }}
+            - secretRef:
+                name: {{ include "tocsin.fullname" . }}-watcher
+            {{- end }}
           {{- with .Values.trustBundle }}
           env: &trust
             - name: SSL_CERT_FILE

@@ -2,9 +2,17 @@
 {{- $name := printf "%s-watcher" (include "tocsin.fullname" .) }}
 {{- /* Releases in several namespaces must not share a cluster-wide name. */}}
 {{- $role := printf "%s:%s" .Release.Namespace $name }}
-{{- $key := .Values.watcher.keySecret | default (dict "name" (include "tocsin.secretName" .) "key" "TOCSIN_BOOTSTRAP_KEY") }}
-{{- if and .Values.secret (not (or .Values.watcher.keySecret .Values.secret.TOCSIN_BOOTSTRAP_KEY)) }}
-{{- fail "watcher.keySecret: the watcher needs a key; name a secret that holds one, or give secret.TOCSIN_BOOTSTRAP_KEY" }}
+{{- $key := .Values.watcher.keySecret | default (dict "name" $name "key" "TOCSIN_WATCHER_KEY") }}
+{{- with include "tocsin.watcherKey" . }}
+apiVersion: v1
+kind: Secret
+metadata:
+  name: {{ $name }}
+  labels: {{- include "tocsin.labels" $ | nindent 4 }}
+type: Opaque
+data:
+  TOCSIN_WATCHER_KEY: {{ quote . }}
+---
 {{- end }}
 apiVersion: v1
 kind: ServiceAccount
@@ -59,7 +67,7 @@ spec:
     metadata:
       labels: {{- include "tocsin.watcherSelector" . | nindent 8 }}
       annotations:
-        checksum/secret: {{ toJson .Values.secret | sha256sum }}
+        checksum/watcher-key: {{ include "tocsin.watcherKey" . | sha256sum }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       serviceAccountName: {{ $name }}

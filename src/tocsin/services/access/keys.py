@@ -6,7 +6,14 @@ from typing import Protocol
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.keys import ApiKey, KeyOrigin, KeyStatus, Rate, secret_hash
-from tocsin.domain.access.permissions import ALL_NAMESPACES, UNLIMITED
+from tocsin.domain.access.permissions import (
+    ALL_NAMESPACES,
+    DEFAULT_NAMESPACE,
+    UNLIMITED,
+    Action,
+    Grant,
+    Role,
+)
 from tocsin.domain.errors import (
     CapacityExceeded,
     Conflict,
@@ -14,6 +21,7 @@ from tocsin.domain.errors import (
     Forbidden,
     InvalidInput,
     NotFound,
+    StoreError,
 )
 from tocsin.domain.instant import DAY, Millis, format_optional
 from tocsin.domain.jobs.model import Json
@@ -37,6 +45,7 @@ DEFAULT_OVERLAP: Millis = DAY
 MAX_OVERLAP: Millis = 90 * DAY
 
 FIRST_NAME = "first-admin"
+WATCHER_NAME = "watcher"
 
 TRIES = 5
 """Maximum attempts during concurrent edits."""
@@ -186,6 +195,24 @@ class KeyService(AuditedService[_Store]):
         entry = self._audit_entry("key.create", key)
         created = await self._store.add_key(key, audit=[entry])
         return KeyWithSecret(key=key, secret=secret) if created else None
+
+    async def ensure_watcher_key(self, secret: str) -> None:
+        """Create a key that can only report, unless one has this secret, even a revoked one."""
+        hashed, now = secret_hash(secret), self._now()
+        # In a database without keys, it would keep the first admin key from being created.
+        if await self._store.find_key(hashed) or not (await self._store.count_keys(now)).valid:
+            return
+        key = replace(
+            self._build_admin_key(WATCHER_NAME, KeyOrigin.API, secret, hashed[:8], now),
+            grant=Grant(
+                role=Role.OPERATOR, namespace=DEFAULT_NAMESPACE, actions=frozenset({Action.PING})
+            ),
+        )
+        try:
+            await self._store.add_key(key, audit=[self._audit_entry("key.create", key)])
+        except StoreError:
+            if await self._store.find_key(hashed) is None:  # Otherwise another node was faster.
+                raise
 
     async def create_recovery_key(self, name: str) -> KeyWithSecret:
         """Create an admin key for an operator who has database access but no working key."""
