@@ -7,7 +7,7 @@ from typing import Any
 import orjson
 
 from tocsin.domain.duration import MAX_DURATION
-from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
+from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput, NotFound
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
@@ -20,7 +20,7 @@ from tocsin.services.monitors.names import candidate_names, derive_name
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration_fields import extract_schedule, find_ignored_fields
 from tocsin.services.monitors.sent_definitions import create_without_refused, sync_unless_refused
-from tocsin.services.monitors.service import MonitorService, not_registered_error
+from tocsin.services.monitors.service import MonitorService
 from tocsin.store.port import MonitorDefinitionStore
 from tocsin.store.port.monitors import MonitorQuery, MonitorWithState
 
@@ -187,7 +187,7 @@ class RegistrationService(ScopedService):
         """Return a registered program; raises ``NotFound`` if the id is unknown."""
         found = await self._find_monitor(scheduler_id)
         if found is None:
-            raise not_registered_error(scheduler_id)
+            raise _not_registered_error(scheduler_id)
         return RegisteredProgram(monitor=found.monitor, state=found.state)
 
     async def list(self) -> Sequence[RegisteredProgram]:
@@ -209,7 +209,7 @@ class RegistrationService(ScopedService):
         found = await self.get(scheduler_id)
         updated = await self._ingester.ingest(found.monitor.id, sender.apply_queue_metadata(report))
         if updated is None:
-            raise not_registered_error(scheduler_id)
+            raise _not_registered_error(scheduler_id)
         return RegisteredProgram(monitor=updated.monitor, state=updated.state)
 
     async def _find_monitor(self, scheduler_id: str) -> MonitorWithState | None:
@@ -281,3 +281,7 @@ def _read_text(
 def _read_duration(value: object) -> Millis | None:
     number = read_number(value)
     return None if number is None or number > MAX_DURATION else round(number)
+
+
+def _not_registered_error(scheduler_id: str) -> NotFound:
+    return NotFound(f"no scheduler is registered as {scheduler_id[:100]!r}")

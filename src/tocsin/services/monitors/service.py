@@ -1,54 +1,36 @@
 """Operations on monitors."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any, Protocol, TypeAlias
 from uuid import uuid4
 
-from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.access.keys import KeyStatus
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.binding import bind_calendar
-from tocsin.domain.dependencies.graph import affects_children
-from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, NotFound, StoreCorrupt
-from tocsin.domain.formats import Feature, added_features
-from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.errors import Conflict, InvalidInput
+from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
-from tocsin.domain.monitors.model import Health, Monitor, MonitorOrigin
+from tocsin.domain.monitors.model import Monitor, MonitorOrigin
 from tocsin.domain.monitors.pauses_and_edits import (
     apply_edit,
-    cancel_runs,
     initial_state,
-    pause,
-    resume,
 )
-from tocsin.domain.monitors.state import MonitorUpdate, Report, Transition
+from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.schedule.open_days import OpenDays
-from tocsin.domain.sources.entries import set_user_pause
+from tocsin.services.access.retired_keys import is_key_retired
 from tocsin.services.calendars.lookup import load_calendars, with_calendar
-from tocsin.services.common.ids import parse_id_or_name
 from tocsin.services.common.if_match import VersionCondition, require_version
-from tocsin.services.common.masking import masked_definition, masked_diff
-from tocsin.services.common.scope import AuditedService
-from tocsin.services.common.upgrade_guard import UpgradeGuard, require_format
+from tocsin.services.common.masking import masked_definition
+from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.jobs.dependencies import ParentFinder
-from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
+from tocsin.services.monitors.changes import audit_fields, entry_error
+from tocsin.services.monitors.controls import MonitorControls
 from tocsin.services.monitors.definitions import MonitorDefinition, apply_patch, read_monitor
+from tocsin.services.monitors.queries import MonitorServiceStore, monitor_not_found
 from tocsin.services.monitors.source_fields import add_source_fields, require_source_fields
-from tocsin.store.port import (
-    KeyReader,
-    NodeReader,
-    Page,
-)
-from tocsin.store.port.monitors import HealthCount, MonitorEdit, MonitorQuery, MonitorWithState
-
-Decision: TypeAlias = Callable[[MonitorWithState, Millis], tuple[Monitor, MonitorUpdate] | None]
-
-
-class _Store(IndirectChangeStore, KeyReader, NodeReader, Protocol): ...
+from tocsin.store.port.monitors import MonitorWithState
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -59,80 +41,20 @@ class SavedMonitor:
     created: bool
 
 
-class MonitorService(AuditedService[_Store]):
-    """Creates, finds and changes monitors, validating their JSON definitions."""
+class MonitorService(MonitorControls):
+    """Creates, replaces and deletes monitors, validating their JSON definitions."""
 
     def __init__(
         self,
         *,
-        store: _Store,
+        store: MonitorServiceStore,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         max_monitors: int,
         limits: LimitCache | None = None,
     ) -> None:
-        super().__init__(store=store, now=now, new_id=new_id)
+        super().__init__(store=store, now=now, new_id=new_id, limits=limits)
         self._max_monitors = max_monitors
-        self._limits = limits or LimitCache(store, now)
-
-    # --- reading
-
-    async def get(self, ref: str) -> MonitorWithState:
-        """Return a monitor by id or name; raises ``NotFound`` if there is none."""
-        found = await self.find(ref)
-        if found is None:
-            raise _monitor_not_found(ref)
-        return found
-
-    async def find(self, ref: str) -> MonitorWithState | None:
-        """Find a monitor by id or name."""
-        normalized = parse_id_or_name(ref)
-        if normalized is None:
-            return None
-        found = await self._store.find_monitor(self._scope.namespace, normalized)
-        return found if found is not None and self._is_visible(found) else None
-
-    async def find_by_ping_id(self, ping_id: str) -> MonitorWithState | None:
-        """Find a monitor by its ping id."""
-        (found,) = await self._store.find_by_ping_ids([ping_id])
-        if isinstance(found, StoreCorrupt):
-            raise found
-        return found if found is not None and self._is_visible(found) else None
-
-    async def page(self, query: MonitorQuery) -> Page[MonitorWithState]:
-        """List a page of monitors, limited to the caller's scope."""
-        return await self._store.list_monitors(
-            replace(query, namespace=self._scope.namespace, any_tags=self._scope.any_tags)
-        )
-
-    async def count(self, tag: str | None = None) -> HealthCount:
-        """Count the namespace's monitors by health."""
-        return await self._store.count_monitors(self._scope.namespace, self._now(), tag)
-
-    async def reports(
-        self, ref: str, *, limit: int, before: str | None
-    ) -> tuple[MonitorWithState, Sequence[Report]]:
-        """Return a monitor and its newest reports."""
-        found = await self.get(ref)
-        reports = await self._store.list_reports(found.monitor.id, limit=limit, before=before)
-        return found, reports
-
-    async def get_report_body(self, ref: str, report_id: str) -> bytes:
-        """Return a report's body; raises ``NotFound`` if the report is unknown or has no body."""
-        found = await self.get(ref)
-        body = await self._store.load_report_body(found.monitor.id, report_id.lower())
-        if body is None:
-            raise NotFound("this report has no body, or has been deleted")
-        return body
-
-    async def transitions(
-        self, ref: str, *, limit: int, before: str | None
-    ) -> Sequence[tuple[str, Transition]]:
-        """List a monitor's most recent health changes."""
-        found = await self.get(ref)
-        return await self._store.list_transitions(found.monitor.id, limit=limit, before=before)
-
-    # --- changing
 
     async def create(
         self,
@@ -229,71 +151,18 @@ class MonitorService(AuditedService[_Store]):
 
         return await self._apply_change(ref, decide, "monitor.update", match)
 
-    async def pause(self, ref: str, *, until: Millis | None = None) -> MonitorWithState:
-        """Pause a monitor, optionally until an instant."""
-        if until is not None and until <= self._now():
-            raise InvalidInput.of("until", "must be in the future")
-
-        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
-            state = current.state
-            if inactive := set_user_pause(current.monitor, until or MAX_INSTANT):
-                return inactive, MonitorUpdate(state=state)
-            if state.health is Health.PAUSED and state.wait_until == until:
-                unchanged = current.monitor, MonitorUpdate(state=state)
-                return None if self._scope.note is None else unchanged
-            by = self._scope.actor.name
-            return current.monitor, pause(current.monitor, state, now, until=until, by=by)
-
-        return await self._apply_change(ref, decide, "monitor.pause")
-
-    async def find_pause(self, ref: str) -> AuditEntry | None:
-        """Return the audit entry that says who paused a monitor and why; ``None`` if unknown."""
-        found = await self.get(ref)
-        paused = found.state.health is Health.PAUSED
-        return await self._find_pause("monitor", found.monitor.id) if paused else None
-
-    async def resume(self, ref: str) -> MonitorWithState:
-        """Resume a paused monitor."""
-
-        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
-            if current.state.health is not Health.PAUSED:
-                return None
-            if inactive := set_user_pause(current.monitor, None):
-                if inactive == current.monitor:
-                    raise _entry_error(inactive, "is paused, because its entry is not enabled in")
-                return inactive, MonitorUpdate(state=current.state)
-            return current.monitor, resume(current.monitor, current.state, now)
-
-        return await self._apply_change(ref, decide, "monitor.resume")
-
-    async def cancel(self, ref: str, *, run: str | None = None) -> MonitorWithState:
-        """Cancel one or all unfinished runs of a monitor; raises ``Conflict`` if there are none."""
-
-        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate]:
-            step = cancel_runs(current.monitor, current.state, now, run)
-            if step is None:
-                which = "" if run is None else f" {run!r}"
-                raise Conflict(
-                    f"{current.monitor.name} has no live run{which}; to stop expecting reports, "
-                    "pause it",
-                    code="wrong_status",
-                )
-            return current.monitor, step
-
-        return await self._apply_change(ref, decide, "monitor.cancel")
-
     async def delete(self, ref: str) -> None:
         """Delete a monitor and its history; raises ``NotFound`` if the monitor is unknown."""
         found = await self.get(ref)
         if found.monitor.entry and found.monitor.entry.removed_at is None:
-            raise _entry_error(found.monitor, "would return, because it is an entry of")
+            raise entry_error(found.monitor, "would return, because it is an entry of")
         await ParentFinder(self._store, self._scope).require_no_children(found.monitor)
         now = self._now()
         entry = self._audit_entry(
             "monitor.delete", found.monitor, masked_definition(audit_fields(found)), None
         )
         if not await self._store.delete_monitor(found.monitor.id, now=now, audit=[entry]):
-            raise _monitor_not_found(ref)
+            raise monitor_not_found(ref)
 
     async def _calendars_for(self, data: object) -> Mapping[str, OpenDays]:
         """Load the calendars ahead of the transaction, if a request may need them."""
@@ -365,144 +234,3 @@ class MonitorService(AuditedService[_Store]):
         )
         await self._store.add_monitor(current, limit=self._max_monitors, audit=[entry])
         return current
-
-    @property
-    def _can_edit_all_monitors(self) -> bool:
-        return self._scope.sees_all_jobs and self._scope.grant.allows(Action.DEFINE)
-
-    async def _check_slug(self, slug: str) -> None:
-        """Reject a slug that belongs to a monitor which the caller may not edit.
-
-        A duplicate slug would make that monitor's ping URL ambiguous.
-        """
-        if self._can_edit_all_monitors:
-            return
-        for other in await self._store.find_by_slug(self._scope.namespace, slug):
-            if not (self._is_visible(other) and self._scope.grant.allows(Action.DEFINE)):
-                message = (
-                    f"{slug!r} belongs to a monitor that this key may not edit; choose another"
-                )
-                raise InvalidInput.of("slug", message, "name_taken")
-
-    async def _check_new_slug(self, found: MonitorWithState, decide: Decision) -> None:
-        decided = None if self._can_edit_all_monitors else decide(found, self._now())
-        if decided is not None and decided[0].slug != found.monitor.slug:
-            await self._check_slug(decided[0].slug)
-
-    async def _apply_change(
-        self,
-        ref: str,
-        decide: Decision,
-        action: str,
-        match: VersionCondition | None = None,
-        *,
-        synced: bool = False,
-    ) -> MonitorWithState:
-        found = await self.get(ref)
-        await self._check_new_slug(found, decide)
-        guard = await UpgradeGuard.load(self._store, self._now())
-        reviewed: Monitor | None = None
-        indirect: Sequence[AuditEntry] = ()
-        unreviewed: list[tuple[Monitor, Monitor]] = []
-
-        def change(before: MonitorWithState) -> MonitorEdit | None:
-            require_version(match, before.monitor.name, before.monitor.version)
-            now = self._now()
-            decided = decide(before, now)
-            if decided is None:
-                return None
-            monitor, step = decided
-            guard.require(_added_features(before.monitor, monitor))
-            reaches_children = affects_children(before.monitor, monitor)
-            if reaches_children and (
-                reviewed is None or affects_children(reviewed, before.monitor)
-            ):
-                unreviewed.append((before.monitor, monitor))  # The review cannot run in here.
-                return None
-            diff = masked_diff(
-                audit_fields(before),
-                audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
-            )
-            return MonitorEdit(
-                monitor=monitor,
-                step=step,
-                audit=[
-                    self._audit_entry(action, monitor, *diff),
-                    *(indirect if reaches_children else ()),
-                ],
-            )
-
-        after = await self._store.change_monitor(found.monitor.id, change)
-        while unreviewed:
-            reviewed, edited = unreviewed[-1]
-            unreviewed.clear()
-            indirect = await self._review_children(reviewed, edited, synced=synced)
-            after = await self._store.change_monitor(found.monitor.id, change)
-        if after is None:
-            raise _monitor_not_found(ref)
-        return after
-
-    async def _review_children(
-        self, before: Monitor, after: Monitor, *, synced: bool
-    ) -> Sequence[AuditEntry]:
-        try:
-            return await IndirectChanges.of(self).review_edit(before, after, self._limits)
-        except (Forbidden, InvalidInput) as error:
-            if not synced:
-                raise
-            # A program's report still counts after a conflict.
-            raise Conflict(f"the definition of {before.name} was not changed: {error}") from None
-
-    def _audit_entry(self, action: str, monitor: Monitor, before: Any, after: Any) -> AuditEntry:
-        return self._new_audit_entry(
-            action, AuditSubject(type="monitor", id=monitor.id, name=monitor.name), before, after
-        )
-
-    def _is_visible(self, found: MonitorWithState) -> bool:
-        monitor = found.monitor
-        return monitor.namespace == self._scope.namespace and self._scope.grant.allows_tags(
-            monitor.spec.tags
-        )
-
-
-async def is_key_retired(store: KeyReader, namespace: str, name: str | None, now: Millis) -> bool:
-    """Whether a namespace has keys of this name, and all of them are revoked or expired."""
-    statuses = {
-        key.status(now)
-        for key in await store.list_keys()
-        if key.name == name and key.grant.allows_namespace(namespace)
-    }
-    return bool(statuses) and KeyStatus.ACTIVE not in statuses
-
-
-def _entry_error(monitor: Monitor, cause: str) -> Conflict:
-    return Conflict(
-        f"{monitor.name} {cause} the source {monitor.source}; change that in the scheduler",
-        code="conflict",
-    )
-
-
-def _added_features(before: Monitor, after: Monitor) -> list[Feature]:
-    return added_features(
-        "monitor", monitor_spec_to_json(after.spec), monitor_spec_to_json(before.spec)
-    )
-
-
-def audit_fields(current: MonitorWithState) -> dict[str, Any]:
-    """Return a monitor's fields for the audit log, without the secret ping id."""
-    monitor = current.monitor
-    paused = current.state.health is Health.PAUSED
-    return {
-        "name": monitor.name,
-        "status": "paused" if paused else "active",
-        **monitor_spec_to_json(monitor.spec),
-    }
-
-
-def _monitor_not_found(ref: str) -> NotFound:
-    return NotFound(f"there is no monitor {ref[:100]!r}")
-
-
-def not_registered_error(scheduler_id: str) -> NotFound:
-    """Build the error for an unregistered program."""
-    return NotFound(f"no scheduler is registered as {scheduler_id[:100]!r}")

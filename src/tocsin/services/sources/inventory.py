@@ -25,7 +25,7 @@ from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
-from tocsin.services.monitors.service import audit_fields
+from tocsin.services.monitors.changes import audit_fields
 from tocsin.services.sources.entries import EntryDefinition, entry_digest, read_entry
 from tocsin.services.sources.schemas import EntryIn
 from tocsin.store.port import MonitorDefinitionStore, SourceStore

@@ -25,13 +25,13 @@ from tocsin.domain.sources import contacts
 from tocsin.domain.sources.model import DEFAULT_INTERVAL, Source
 from tocsin.domain.sources.names import SOURCE_PATTERN, monitor_name, source_tag
 from tocsin.domain.value import Json
+from tocsin.services.access.retired_keys import is_key_retired
 from tocsin.services.common.documents import MAX_DOCUMENTS
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.dependencies import ParentFinder
-from tocsin.services.monitors.service import is_key_retired
 from tocsin.services.sources.inventory import (
     InventoryStore,
     InventoryWriter,

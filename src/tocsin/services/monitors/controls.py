@@ -1,0 +1,72 @@
+"""Pauses of monitors, and the cancellation of their runs."""
+
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.errors import Conflict, InvalidInput
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.monitors.model import Health, Monitor
+from tocsin.domain.monitors.pauses_and_edits import (
+    cancel_runs,
+    pause,
+    resume,
+)
+from tocsin.domain.monitors.state import MonitorUpdate
+from tocsin.domain.sources.entries import set_user_pause
+from tocsin.services.monitors.changes import MonitorChanges, entry_error
+from tocsin.store.port.monitors import MonitorWithState
+
+
+class MonitorControls(MonitorChanges):
+    """Changes the state of a monitor without changing its definition."""
+
+    async def pause(self, ref: str, *, until: Millis | None = None) -> MonitorWithState:
+        """Pause a monitor, optionally until an instant."""
+        if until is not None and until <= self._now():
+            raise InvalidInput.of("until", "must be in the future")
+
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
+            state = current.state
+            if inactive := set_user_pause(current.monitor, until or MAX_INSTANT):
+                return inactive, MonitorUpdate(state=state)
+            if state.health is Health.PAUSED and state.wait_until == until:
+                unchanged = current.monitor, MonitorUpdate(state=state)
+                return None if self._scope.note is None else unchanged
+            by = self._scope.actor.name
+            return current.monitor, pause(current.monitor, state, now, until=until, by=by)
+
+        return await self._apply_change(ref, decide, "monitor.pause")
+
+    async def find_pause(self, ref: str) -> AuditEntry | None:
+        """Return the audit entry that says who paused a monitor and why; ``None`` if unknown."""
+        found = await self.get(ref)
+        paused = found.state.health is Health.PAUSED
+        return await self._find_pause("monitor", found.monitor.id) if paused else None
+
+    async def resume(self, ref: str) -> MonitorWithState:
+        """Resume a paused monitor."""
+
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
+            if current.state.health is not Health.PAUSED:
+                return None
+            if inactive := set_user_pause(current.monitor, None):
+                if inactive == current.monitor:
+                    raise entry_error(inactive, "is paused, because its entry is not enabled in")
+                return inactive, MonitorUpdate(state=current.state)
+            return current.monitor, resume(current.monitor, current.state, now)
+
+        return await self._apply_change(ref, decide, "monitor.resume")
+
+    async def cancel(self, ref: str, *, run: str | None = None) -> MonitorWithState:
+        """Cancel one or all unfinished runs of a monitor; raises ``Conflict`` if there are none."""
+
+        def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate]:
+            step = cancel_runs(current.monitor, current.state, now, run)
+            if step is None:
+                which = "" if run is None else f" {run!r}"
+                raise Conflict(
+                    f"{current.monitor.name} has no live run{which}; to stop expecting reports, "
+                    "pause it",
+                    code="wrong_status",
+                )
+            return current.monitor, step
+
+        return await self._apply_change(ref, decide, "monitor.cancel")
