@@ -37,6 +37,7 @@ def test_an_unmodified_project_gets_to_an_alert_in_slack(tmp_path):
         sandbox.request("DELETE", "/channels/on-call")
         sandbox.shell(create_channel)
         sandbox.shell(test_channel)
+        sandbox.slack.now += 10  # Past its rate limit.
         key = re.search(r"tcs_[\w-]{40,}", sandbox.shell(create_key))[0]
         (tmp_path / "tocsin_client").symlink_to(ROOT / "src/tocsin/client")
         (tmp_path / "shop.py").write_text(PROJECT.format(broker=redis.url) + additions)

@@ -31,7 +31,7 @@ def test_a_failure_alerts_once_and_a_retry_or_a_disabled_entry_does_not(site, ki
     assert "shop_tasks.py" in alert["output"]
     monitors = site.monitors()
     assert monitors.keys() == healths.keys()
-    assert monitors["nightly"]["schedule"]["oncalendar"] == "*-2-29 3:0:0"
+    assert monitors["nightly"]["schedule"]["oncalendar"] == "*-02-29 03:00:00"
     assert site.count("retries") > 0 or kind not in CELERY
     assert len(site.node.get("/incidents")["items"]) == 1
     assert "Tocsin" not in site.log()

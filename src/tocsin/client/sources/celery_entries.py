@@ -47,7 +47,7 @@ def translate(schedule: Any) -> Schedule:
             return oncalendar(
                 {(day - 1) % 7 for day in schedule.day_of_week},
                 f"*-{listed(schedule.month_of_year, 12)}-{listed(schedule.day_of_month, 31)}",
-                f"{listed(schedule.hour, 24)}:{listed(schedule.minute, 60)}:0",
+                f"{listed(schedule.hour, 24)}:{listed(schedule.minute, 60)}:00",
                 schedule.now().tzinfo,
             )
     raise ValueError(f"{type(schedule).__name__} schedules cannot be translated")

@@ -31,7 +31,7 @@ def every(interval: timedelta) -> Schedule:
 
 def listed(values: Collection[int], size: int) -> str:
     """Return a field of a calendar expression that has ``size`` possible values."""
-    return "*" if len(values) == size else ",".join(map(str, sorted(values)))
+    return "*" if len(values) == size else ",".join(f"{value:02}" for value in sorted(values))
 
 
 def oncalendar(weekdays: Collection[int], date: str, time: str, zone: tzinfo | None) -> Schedule:
