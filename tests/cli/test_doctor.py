@@ -65,6 +65,10 @@ async def test_a_running_node_checks_itself_and_sends_nothing_unless_asked(tmp_p
             node.post("/channels", {"name": "ops", "kind": "email", "settings": smtp | addresses})
             hook = {"name": "hook", "kind": "webhook", "settings": {"url": f"{server}/healthz"}}
             node.post("/channels", hook)
+            codes, text = await check()
+            assert codes == {"channels": ["unselected_channel"]}
+            assert "channel hook receives no alerts" in text
+            node.client.put("/api/v1/channels/hook", json=hook | {"default": True})
             assert (await check(), box.mails) == (({}, ""), [])
 
             codes, text = await check("--send-test")

@@ -90,6 +90,15 @@ def test_the_suggested_test_names_the_namespace(shell, receiver):
     assert "tocsin channels test ops --namespace payments" in shown
 
 
+def test_a_channel_that_nothing_selects_is_flagged(shell, receiver):
+    flag, url = "real receives no alerts: it is not a default channel", f"{receiver.url}/alerts"
+    assert "no alerts" not in shell.run("channels", "create", "demo", "--url", url)
+    assert flag in shell.run("channels", "create", "real", "--url", url)
+    for command in (["list"], ["show", "real"], ["test", "real"]):
+        assert flag in shell.run("channels", *command)
+    assert "no alerts" not in shell.run("channels", "test", "demo")
+
+
 def test_settings_get_their_types(shell):
     create = ("channels", "create", "mail", "--kind", "email")
     assert "settings.host" in shell.run(*create, status=2)

@@ -112,6 +112,26 @@ def test_a_silence_takes_two_clicks_and_one_to_undo_it(
     expect(page.locator("[data-band=pause]")).to_contain_text("Paused by first-admin")
 
 
+def test_a_second_channel_receives_alerts_or_says_that_it_does_not(
+    visit: VisitFactory, node: Tocsin, receiver: Receiver
+) -> None:
+    put(node, "/channels/demo", {"kind": "webhook", "settings": {"url": receiver.url("/ok")}})
+    look = visit()
+    page = look.open("/channels/new?kind=webhook")
+    page.get_by_role("textbox", name="URL").fill(receiver.url("/ok"))
+    page.get_by_role("button", name="Create and send test").click()
+    expect(page.get_by_role("alert").filter(has_text="Check that it arrived")).to_be_visible()
+    assert node.get("/channels/webhook")["default"]
+    expect(page.get_by_role("region", name="History")).to_be_visible()
+    page.get_by_role("switch", name="Default channel").uncheck()
+    page.get_by_role("button", name="Save and send test").click()
+    expect(page.get_by_role("alert").filter(has_text="receives no alerts")).to_be_visible()
+    expect(page.get_by_test_id("unselected")).to_contain_text("it is not a default channel")
+    look.navigate("/channels")
+    expect(page.locator("[data-channel=webhook]")).to_contain_text("Receives no alerts")
+    expect(page.locator("[data-channel=demo]")).to_contain_text("Enabled")
+
+
 def test_a_channel_is_made_tried_and_keeps_what_is_secret(
     visit: VisitFactory, alarmed: None, node: Tocsin, receiver: Receiver
 ) -> None:

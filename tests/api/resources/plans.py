@@ -43,9 +43,9 @@ def errors(plan):
 
 
 async def state(api):
-    """Read every resource through its own route."""
+    """Read every resource through its own route, without the flag that others give a channel."""
     return {
-        f"{kind}/{item['name']}": item
+        f"{kind}/{item['name']}": {field: item[field] for field in item if field != "unselected"}
         for kind in (*KINDS, "owner")
         for item in (await api.get(f"{API}/{plural(kind)}"))["items"]
     }

@@ -8,23 +8,26 @@ import { Guarded } from "../components/Guarded";
 import { ALL_TAGS } from "../lib/permissions";
 import { testChannel } from "./queries";
 
+function showResult(name: string, error: string | null, unselected?: string | null): void {
+  const title = error === null ? `Test sent to ${name}` : `Test to ${name} failed`;
+  if (error === null && !unselected) {
+    notifications.show({ color: "green", title, message: "Check that it arrived." });
+    return;
+  }
+  notifications.show({
+    color: error === null ? "yellow" : "red",
+    autoClose: 20_000,
+    title,
+    message: error ?? `But the channel receives no alerts: ${unselected}.`,
+  });
+}
+
 /** Sends a test notification with a channel's saved settings, and shows the result as a toast. */
 export function useSendTest() {
   const client = useQueryClient();
-  const showResult = (name: string, error: string | null) =>
-    notifications.show(
-      error === null
-        ? { color: "green", title: `Test sent to ${name}`, message: "Check that it arrived." }
-        : {
-            color: "red",
-            autoClose: 20_000,
-            title: `Test to ${name} failed`,
-            message: error,
-          },
-    );
   return useMutation({
     mutationFn: (name: string) => testChannel(name),
-    onSuccess: ({ error }, name) => showResult(name, error),
+    onSuccess: ({ error, unselected }, name) => showResult(name, error, unselected),
     onError: (error, name) => showResult(name, messageOf(error)),
     onSettled: () => client.invalidateQueries({ queryKey: ["channels"] }),
   });

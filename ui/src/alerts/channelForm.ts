@@ -147,7 +147,7 @@ export function channelResource(kind: ChannelKindOut): Resource<ChannelForm, Cha
     noun: "channel",
     path: "/channels",
     queryKey: "channels",
-    readOnly: ["last_delivery"],
+    readOnly: ["last_delivery", "unselected"],
     toForm: (channel) => ({
       name: channel.name,
       settings: settingsToForm(kind.settings, channel.settings),

@@ -1,5 +1,5 @@
 import { useQuery } from "@tanstack/react-query";
-import { useParams } from "react-router";
+import { Link, useParams } from "react-router";
 import { ChannelFields } from "../alerts/ChannelFields";
 import { channelResource, newChannel } from "../alerts/channelForm";
 import { Deliveries } from "../alerts/Deliveries";
@@ -68,6 +68,7 @@ function ChannelView({
           </div>
           <div className="grid">
             {channel.error && <Failure channel={channel} />}
+            {channel.unselected && <Unselected channel={channel} />}
             <div className="grid cols-2">
               <Panel title="Settings">
                 {kind.unavailable ? (
@@ -84,6 +85,23 @@ function ChannelView({
         </>
       )}
     </EditResource>
+  );
+}
+
+function Unselected({ channel }: { channel: ChannelOut }) {
+  return (
+    <div className="note warn" data-testid="unselected">
+      <div className="wrap">
+        <strong>This channel receives no alerts:</strong> {channel.unselected}.
+        <div className="dim">
+          {channel.default ? "Name it in a " : "Turn on “Default channel” below, or name it in a "}
+          <Link className="link" to="/rules">
+            rule
+          </Link>
+          .
+        </div>
+      </div>
+    </div>
   );
 }
 

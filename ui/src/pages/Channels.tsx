@@ -1,4 +1,4 @@
-import { IconAlertTriangle, IconBan, IconCircleDot, IconPlus, IconX } from "@tabler/icons-react";
+import { IconAlertTriangle, IconBan, IconBellOff, IconCircleDot, IconPlus, IconX } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { channelKindsQuery, channelsQuery } from "../alerts/queries";
@@ -11,6 +11,7 @@ import { LinkButton } from "../components/LinkButton";
 import { SkeletonLines } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import { ALL_TAGS } from "../lib/permissions";
+import { capitalize } from "../lib/text";
 import { useTitle } from "../lib/useTitle";
 
 export default function Channels() {
@@ -86,11 +87,12 @@ function Row({ channel, title }: { channel: ChannelOut; title: string }) {
           {channel.default && <span className="dim">default channel</span>}
           {last && !problem && (
             <span className="dim">
-              last notified <RelTime at={last.at} />
+              {last.telling === "test" ? "last tested" : "last notified"} <RelTime at={last.at} />
             </span>
           )}
         </div>
         {problem && <div className="dim wrap">{problem}</div>}
+        {channel.unselected && <div className="dim wrap">{capitalize(channel.unselected)}.</div>}
       </div>
       <div className="entry-actions">
         <TestButton name={channel.name} />
@@ -113,6 +115,13 @@ export function ChannelState({ channel }: { channel: ChannelOut }) {
     return (
       <span className="state tone-warn">
         <IconAlertTriangle {...size} /> Last delivery failed
+      </span>
+    );
+  }
+  if (channel.unselected) {
+    return (
+      <span className="state tone-warn">
+        <IconBellOff {...size} /> Receives no alerts
       </span>
     );
   }

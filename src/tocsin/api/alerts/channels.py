@@ -65,7 +65,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE, all_tags=True)
     async def test_channel(name: DocumentRef, request: Request) -> Response:
         error = await scoped(request).send_test(name)
-        return json_response({"arrived": error is None, "error": error})
+        unselected = (await scoped(request).find_unselected()).get(name)
+        return json_response({"arrived": error is None, "error": error, "unselected": unselected})
 
     @app.get(
         f"{_ONE}/deliveries",

@@ -178,7 +178,8 @@ def silence_json(document: Document, now: Millis) -> dict[str, Any]:
 def channel_json(document: Document, state: ChannelState) -> dict[str, Any]:
     """Render a channel as JSON, including its current error and last delivery."""
     last = None if state.last is None else delivery_json(state.last)
-    return {**document_json(document), "error": state.error, "last_delivery": last}
+    status = {"error": state.error, "last_delivery": last, "unselected": state.unselected}
+    return {**document_json(document), **status}
 
 
 def delivery_json(delivery: Delivery) -> dict[str, Any]:

@@ -257,6 +257,14 @@ class DeliveryOut(TypedDict):
     error: str | None
 
 
+_Unselected = Annotated[
+    str | None,
+    Field(
+        description="Why the channel receives no alerts, if it is enabled and nothing selects it."
+    ),
+]
+
+
 class ChannelOut(DocumentOut):
     """An alert destination. Secret values are shown as `***`."""
 
@@ -267,6 +275,7 @@ class ChannelOut(DocumentOut):
     last_delivery: Annotated[
         DeliveryOut | None, Field(description="The last delivery, successful or not.")
     ]
+    unselected: _Unselected
 
 
 ChannelList = page_schema("ChannelList", ChannelOut, "All alert channels, sorted by name.")
@@ -340,6 +349,7 @@ class TestOut(TypedDict):
 
     arrived: bool
     error: str | None
+    unselected: _Unselected
 
 
 DeliveryPage = page_schema("DeliveryPage", DeliveryOut, "A channel's deliveries, newest first.")

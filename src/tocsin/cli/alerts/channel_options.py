@@ -6,6 +6,7 @@ from typing import Annotated, Any
 
 import typer
 
+from tocsin.cli.alerts.display import warn_if_unselected
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.identity import get_identity_option
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
@@ -65,7 +66,9 @@ def create_channel(
         print_json(channel)
         return
     print_line(f"created the {kind} channel {name}")
-    if channel["default"]:
+    if channel.get("unselected"):
+        warn_if_unselected(name, channel)
+    elif channel["default"]:
         print_note("it receives every alert that names no channel")
     else:
         print_note("it is not a default channel: it receives only the alerts that name it")

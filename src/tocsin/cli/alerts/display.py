@@ -12,6 +12,7 @@ from tocsin.cli.display.output import (
     ListTable,
     console,
     format_timestamp,
+    print_note,
     single_line,
 )
 
@@ -105,6 +106,14 @@ def print_resource_table(kind: str, items: Sequence[Item]) -> None:
         table.add(Text(name, style="bold" if enabled else "dim"), *cells(one))
     command = "create" if kind == "channel" else "set"
     table.print(f"there are no {kind}s; see `tocsin {kind}s {command} --help`")
+    for item in items:
+        warn_if_unselected(item["name"], item)
+
+
+def warn_if_unselected(name: str, response: Item) -> None:
+    """Print a note if a response about a channel says that nothing selects it."""
+    if reason := response.get("unselected"):
+        print_note(f"{name} receives no alerts: {reason}")
 
 
 def _format_channel_row(one: Item) -> Cells:

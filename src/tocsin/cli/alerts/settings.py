@@ -6,7 +6,7 @@ from typing import Annotated
 import typer
 
 from tocsin.cli.alerts.channel_options import create_channel
-from tocsin.cli.alerts.display import print_resource_table
+from tocsin.cli.alerts.display import print_resource_table, warn_if_unselected
 from tocsin.cli.common.failure import CommandFailed, usage_error
 from tocsin.cli.common.groups import create_command_group, with_more_help
 from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Server
@@ -52,8 +52,9 @@ def _build_resource_commands(kind: str, description: str) -> typer.Typer:
 
     @app.command("show", help=f"Show a {kind} as JSON.")
     def show(name: Name, server: Server = DEFAULT_SERVER) -> None:
-
-        print_json(call_api(server, "GET", resource_path(collection, name)))
+        resource = call_api(server, "GET", resource_path(collection, name))
+        print_json(resource)
+        warn_if_unselected(name, resource)
 
     @app.command(
         "set",
@@ -72,6 +73,7 @@ def _build_resource_commands(kind: str, description: str) -> typer.Typer:
             print_json(response.json())
         else:
             print_line(f"{'created' if response.status_code == 201 else 'updated'} {name}")
+            warn_if_unselected(name, response.json())
 
     @app.command("delete", help=f"Delete a {kind}.")
     def delete(name: Name, server: Server = DEFAULT_SERVER) -> None:
@@ -105,6 +107,7 @@ def send_test_notification(name: ChannelName, server: Server = DEFAULT_SERVER) -
     if not outcome["arrived"]:
         raise CommandFailed(f"the test did not arrive: {outcome['error']}")
     print_line(f"sent a test through {name}")
+    warn_if_unselected(name, outcome)
 
 
 @GROUPS["channels"].command("history")

@@ -20,6 +20,7 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.node.sqs_settings import parse_inputs
 from tocsin.services.access.sso_errors import ProviderUnavailable
+from tocsin.services.alerts.channel_selection import load_unselected_channels
 from tocsin.services.credentials.service import CredentialService
 from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.store.port import (
@@ -83,6 +84,15 @@ async def check_channels(
         return None if error is None else Finding(code="channel", problem=problem, remedy=remedy)
 
     findings = [one for one in await asyncio.gather(*map(check, channels)) if one]
+    for namespace in sorted({channel.namespace for channel in channels}):
+        findings += (
+            Finding(
+                code="unselected_channel",
+                problem=f"channel {name}{_suffix(namespace)} receives no alerts: {reason}",
+                remedy="make it a default channel, name it in a rule, or disable it",
+            )
+            for name, reason in (await load_unselected_channels(store, namespace)).items()
+        )
     namespaces = set(await store.namespaces() or [DEFAULT_NAMESPACE])
     findings += (
         Finding(

@@ -13,9 +13,10 @@ from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
 from tocsin.domain.formats import CHANNEL_SECRETS
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
-from tocsin.domain.resources.kinds import SECRET
+from tocsin.domain.resources.kinds import JOB, SECRET
 from tocsin.domain.resources.references import Reference
 from tocsin.services.alerts.channel_secrets import ChannelSecrets, without_references
+from tocsin.services.alerts.channel_selection import PlannedChannels, load_unselected_channels
 from tocsin.services.alerts.report_channels import ON_CALL_KINDS
 from tocsin.services.alerts.schemas import ChannelIn
 from tocsin.services.common.documents import (
@@ -76,12 +77,15 @@ class ChannelState:
     """Why a pending message could not be delivered."""
     last: Delivery | None = None
     """The last delivery, successful or not."""
+    unselected: str | None = None
+    """Why it receives no alerts, if it is enabled and nothing selects it."""
 
 
 class ChannelService(DocumentService[_Store]):
     """Validates, stores and tests channels."""
 
     kind = DocumentKind.CHANNEL
+    response_fields = DocumentService.response_fields | {"unselected"}
 
     def __init__(
         self,
@@ -107,7 +111,7 @@ class ChannelService(DocumentService[_Store]):
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
-        fields = validate_input(ChannelIn, data, READ_ONLY)
+        fields = validate_input(ChannelIn, data, READ_ONLY | self.response_fields)
         require_depth(fields.get("settings"), MAX_DEPTH, "settings")
         kind = self._kinds.get(fields["kind"])
         if kind is None:
@@ -161,7 +165,8 @@ class ChannelService(DocumentService[_Store]):
         await super().delete(name)
 
     async def _find_senders(self, name: str) -> str | None:
-        jobs = await self._list_some_users(name)
+        users = await self._store.find_users(self._scope.namespace, self.kind, name, limit=5)
+        jobs = ", ".join(user.name for user in users if user.kind == JOB)
         return f"jobs send their output to {name}, such as {jobs}" if jobs else None
 
     async def _check_settings(self, kind: ChannelKind, written: ChannelSecrets) -> None:
@@ -222,6 +227,10 @@ class ChannelService(DocumentService[_Store]):
             return "every enabled channel is failing (see 'tocsin channels list')"
         return None
 
+    async def find_unselected(self, planned: PlannedChannels | None = None) -> Mapping[str, str]:
+        """Return the reason for each enabled channel that nothing selects, by name."""
+        return await load_unselected_channels(self._store, self._scope.namespace, planned)
+
     async def send_test(self, name: str) -> str | None:
         """Send a test message and return the error, or ``None`` on success."""
         channel = await self.get(name)
@@ -259,8 +268,13 @@ class ChannelService(DocumentService[_Store]):
         names, namespace = [one.name for one in channels], channels[0].namespace
         last = await self._store.last_deliveries(namespace, names)
         failing = await self._store.failing_channels(namespace)
+        unselected = await load_unselected_channels(self._store, namespace)
         return {
-            name: ChannelState(error=failing.get((namespace, name)), last=last.get(name))
+            name: ChannelState(
+                error=failing.get((namespace, name)),
+                last=last.get(name),
+                unselected=unselected.get(name),
+            )
             for name in names
         }
 

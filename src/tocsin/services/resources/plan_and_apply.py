@@ -6,7 +6,8 @@ from typing import Any
 
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput, TocsinError
-from tocsin.domain.resources.kinds import KINDS, DocumentKind, plural
+from tocsin.domain.resources.kinds import JOB, KINDS, MONITOR, DocumentKind, plural
+from tocsin.services.alerts.channel_selection import PlannedChannels
 from tocsin.services.resource_services import ResourceServices
 from tocsin.services.resources.broken_references import find_breaking_steps
 from tocsin.services.resources.differences import find_differences
@@ -218,12 +219,28 @@ class Planner:
         }
         if reason := await draft.channels.with_scope(self._scope).find_delivery_gap(repaired):
             warnings.append(f"after this plan, alerts reach nobody: {reason}")
+        if any(step.kind in (DocumentKind.CHANNEL, DocumentKind.RULE) for step in steps):
+            channels = draft.channels.with_scope(self._scope)
+            unselected = await channels.find_unselected(self._find_planned_channels(steps))
+            warnings += (
+                f"after this plan, the channel {name} receives no alerts: {reason}"
+                for name, reason in unselected.items()
+            )
         hidden = (DocumentKind.CHANNEL, DocumentKind.CREDENTIAL)
         if not self._scope.grant.allows(Action.DEFINE) and any(
             step.kind in hidden and step.before for step in steps
         ):
             warnings.append("secret values were not compared, because this key may not read them")
         return warnings
+
+    def _find_planned_channels(self, steps: Sequence[Step[Any]]) -> PlannedChannels:
+        planned = {}
+        for step in steps:
+            if step.kind in (JOB, MONITOR) and step.is_change:
+                used = self._handlers[step.kind].references(step.after.stored) if step.after else ()
+                names = [found.name for found in used if found.kind == DocumentKind.CHANNEL]
+                planned[step.kind, step.name] = names
+        return planned
 
 
 def _read_names(path: str, items: Sequence[Mapping[str, Any]]) -> list[str]:

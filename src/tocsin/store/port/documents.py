@@ -124,7 +124,7 @@ class DocumentStore(Protocol):
     async def find_users(
         self, namespace: str, kind: str, name: str | None = None, *, limit: int | None = None
     ) -> Sequence[ResourceUser]:
-        """List the jobs that use a document or secret, then a calendar's monitors and silences.
+        """List the jobs that use a document or secret, then the monitors and silences.
 
         Each kind is ordered by name. Without ``name``, a user is listed once for each resource of
         that kind. Deleted and unreadable jobs use nothing. For a kind in ``NEEDED_TO_RUN``, a job

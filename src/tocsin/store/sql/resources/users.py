@@ -19,7 +19,7 @@ from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.store.port.documents import Document, ResourceUser
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.alerts.policies import load_documents
-from tocsin.store.sql.common.rows import job_from_row, sanitize_text
+from tocsin.store.sql.common.rows import job_from_row, load_json, sanitize_text
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import READ_JOB, STATUS
 from tocsin.store.sql.jobs.tables import (
@@ -62,6 +62,9 @@ def load_users(
                 add(JOB, row.name, job_references(job_from_row(row).spec))
             if limit is not None and len(users) >= limit:
                 break
+    if kind == DocumentKind.CHANNEL:
+        for monitor, channels in _load_monitor_channels(conn, namespace):
+            add(MONITOR, monitor, (Reference("channels", kind, channel) for channel in channels))
     if kind == DocumentKind.CALENDAR:
         by_name = select_monitor_candidates(namespace, name).order_by(monitors.c.name)
         for found in map(try_decode_monitor, conn.execute(by_name).all()):
@@ -91,6 +94,15 @@ def select_monitor_candidates(namespace: str, calendar: str | None) -> Select[An
     stored = _stored_text(DocumentKind.CALENDAR, calendar)
     mentions = monitors.c.spec.contains(stored, autoescape=True)
     return FIND_MONITORS.where(monitors.c.namespace == namespace, mentions)
+
+
+def _load_monitor_channels(conn: Connection, namespace: str) -> Iterator[tuple[str, list[str]]]:
+    """Yield the monitors that name channels. Decoding each in full would be much slower."""
+    names_channels = monitors.c.spec.contains('"channels":["', autoescape=True)
+    query = select(monitors.c.name, monitors.c.spec).order_by(monitors.c.name)
+    for row in conn.execute(query.where(monitors.c.namespace == namespace, names_channels)).all():
+        with suppress(StoreCorrupt, ValueError):
+            yield row.name, load_json(row.spec).get("channels") or []
 
 
 def load_calendar_silences(
