@@ -31,7 +31,7 @@ from tocsin.api.http import error_responses
 from tocsin.api.http.direct_routes import DirectRouteMiddleware, direct_routes
 from tocsin.api.http.openapi import openapi_document
 from tocsin.api.http.routing import LazyRoute
-from tocsin.api.jobs import dependencies, previews, rehearsals, trial_calls, upserts
+from tocsin.api.jobs import conversions, dependencies, previews, rehearsals, trial_calls, upserts
 from tocsin.api.jobs import routes as jobs
 from tocsin.api.monitors import healthchecks_api, self_registration
 from tocsin.api.monitors import metrics as monitor_metrics
@@ -78,6 +78,7 @@ RESOURCES = {
     job_history: "jobs",
     timeline: "system",
     trial_calls: "jobs",
+    conversions: "jobs",
     dependencies: "jobs",
     upserts: "jobs",
     rehearsals: "jobs",

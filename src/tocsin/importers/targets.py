@@ -55,6 +55,8 @@ class TargetBuilder:
         self._scope = scope
         self._unresolved: list[str] = []
         self.comments: list[str] = []
+        self.required_secrets: dict[str, str] = {}
+        """What each secret that the target refers to must contain, by name."""
         self.unexpanded: list[str] = []
         """Text that looks like an unexpanded variable; it causes the job to be imported paused."""
 
@@ -171,6 +173,7 @@ class TargetBuilder:
         return self._reference_secret(secret, f"the value of {name}")
 
     def _reference_secret(self, name: str, content: str) -> str:
+        self.required_secrets[name] = content
         self.comments.append(f"store {content} before applying: tocsin secrets set {name}")
         return f"{{{{ secret.{name} }}}}"
 
@@ -180,8 +183,8 @@ def has_authorization(target: Mapping[str, Any]) -> bool:
     return "auth" in target or "authorization" in map(str.lower, target.get("headers", {}))
 
 
-def plaintext_secret_warning(target: Mapping[str, Any]) -> str:
-    """Return a warning if a header, parameter or body field holds a credential in plain text."""
+def find_plaintext_credentials(target: Mapping[str, Any]) -> list[str]:
+    """Name the headers, parameters and body fields that hold a credential in plain text."""
     parameters = [pair.partition("=")[::2] for pair in split_url(target["url"])[2].split("&")]
     body = target.get("body_text") or json.dumps(target.get("body"))
     parameters += _BODY_FIELD.findall(body)
@@ -190,9 +193,14 @@ def plaintext_secret_warning(target: Mapping[str, Any]) -> str:
         for name, value in [*target.get("headers", {}).items(), *parameters]
         if looks_like_credential(name) and not re.search(r"\{\{\s*secret\.", value)
     ]
-    if not names:
+    return list(dict.fromkeys(names))
+
+
+def plaintext_secret_warning(target: Mapping[str, Any]) -> str:
+    """Return a warning if a target holds a credential in plain text."""
+    if not (names := find_plaintext_credentials(target)):
         return ""
     return (
-        f"{', '.join(dict.fromkeys(names))}: readable here and by anyone who can view the job; "
+        f"{', '.join(names)}: readable here and by anyone who can view the job; "
         "run 'tocsin secrets set NAME' and use {{ secret.NAME }}"
     )

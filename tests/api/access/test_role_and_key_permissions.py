@@ -49,6 +49,7 @@ NEEDS = {
     ("POST", "/api/v1/jobs:batch"): "define",
     ("PUT", "/api/v1/jobs:batch"): "define",
     ("POST", "/api/v1/jobs:try"): "define",
+    ("POST", "/api/v1/jobs:convert"): "define",
     ("PUT", "/api/v1/jobs/{ref}"): "define",
     ("PATCH", "/api/v1/jobs/{ref}"): "define",
     ("DELETE", "/api/v1/jobs/{ref}"): "define",

@@ -8,6 +8,7 @@ EXEMPTIONS = {
         "POST /doctor",
         "POST /jobs:try",
         "POST /jobs:compare",
+        "POST /jobs:convert",
         "POST /jobs:rehearse",
         "POST /schedules:preview",
         "POST /import:preview",
