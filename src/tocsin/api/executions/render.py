@@ -49,6 +49,8 @@ def summary_json(execution: Execution) -> ExecutionSummary:
         "error": None if last is None else last.error,
         "node": None if last is None else last.node,
     }
+    if execution.is_repair:
+        summary["repair"] = True
     if execution.context is not None and (wait := execution.context.wait) is not None:
         summary["parents"] = [_need_json(one) for one in wait.needs]
         if execution.awaits_parents:

@@ -122,6 +122,7 @@ class ExecutionSummary(TypedDict):
     error_kind: Annotated[ErrorKind | None, Field(description="Of the last attempt.")]
     error: Annotated[str | None, Field(description="Of the last attempt.")]
     node: Annotated[str | None, Field(description="Of the last attempt.")]
+    repair: NotRequired[Annotated[bool, Field(description="True for a backfill run of a repair.")]]
     parents: NotRequired[list[AwaitedParentOut]]
     wait_until: NotRequired[
         Annotated[Instant, Field(description="While it waits for its parents: the deadline.")]

@@ -50,6 +50,7 @@ class PeriodRunOut(TypedDict):
 
     id: str
     trigger: TriggerKind
+    repair: Annotated[bool, Field(description="Whether it is a backfill run of a repair.")]
     state: State
     reason: Reason | None
     finished_at: Instant | None
@@ -140,6 +141,7 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
             {
                 "id": run.id,
                 "trigger": run.trigger,
+                "repair": run.is_repair,
                 "state": run.state,
                 "reason": run.reason,
                 "finished_at": format_optional(run.finished_at),

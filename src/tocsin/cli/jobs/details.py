@@ -146,7 +146,7 @@ def print_execution(execution: Item) -> None:
         "schedule": "its schedule",
         "manual": "a request",
         "retry": "a request to retry",
-        "backfill": "a backfill",
+        "backfill": "a repair" if execution.get("repair") else "a backfill",
     }
     trigger_name = str(execution.get("trigger"))
     table.add("Triggered by", trigger.get(trigger_name, trigger_name))

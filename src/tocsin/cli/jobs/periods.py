@@ -123,7 +123,8 @@ def print_periods(
             out.print(line.append_text(part), soft_wrap=True)
             line = Text(" " * margin)
         for run in runs:
-            line = Text.assemble(f"  {run['id']}  {run['trigger']:<9} ", format_state(run["state"]))
+            trigger = "repair" if run.get("repair") else run["trigger"]
+            line = Text.assemble(f"  {run['id']}  {trigger:<9} ", format_state(run["state"]))
             out.print(line.append(f" {run['reason']}" if run["reason"] else ""), soft_wrap=True)
 
 

@@ -156,5 +156,5 @@ def _build_run(
         retry_of=None if before is None else before.id,
         original_fire_time=key.time,
         input=None if before is None else before.input,
-        context=context,
+        context=update_context(context, repair=backfill.repair),
     )

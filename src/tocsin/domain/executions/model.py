@@ -235,6 +235,11 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
         return self.input is not None or (self.context is not None and self.context.partial)
 
     @property
+    def is_repair(self) -> bool:
+        """Whether a repair started it. Its trigger is then ``backfill``."""
+        return (self.context or NO_CONTEXT).repair
+
+    @property
     def counts_for_children(self) -> bool:
         """Whether it belongs to the period that the children of a scheduled job wait for."""
         return (self.context or NO_CONTEXT).for_children or not self.is_custom

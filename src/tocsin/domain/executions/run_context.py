@@ -37,6 +37,8 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The id of the unscheduled job or monitor at which an inherited period began."""
     covers: tuple[Series, ...] | None = None
     """If the job has parents, the earlier periods in the run's window for which they were done."""
+    repair: bool = False
+    """Whether a repair started the run. It only changes how the run is labelled."""
 
 
 NO_CONTEXT = RunContext()

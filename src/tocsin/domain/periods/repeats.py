@@ -111,6 +111,7 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         context,
         wait=None,
         covers=None,
+        repair=False,
         trigger_id=key.trigger_id,
         origin=period.origin,
         partial=context.partial and not key.is_regular,

@@ -46,7 +46,7 @@ def read_day_filter(reader: _Reader, kind: ScheduleKind | None) -> DayFilter | N
         repeat=None if unknown else reader.read("repeat", _read_repeat),
     )
     if kind is not None and not kind.uses_timezone:
-        message = 'applies only to cron and oncalendar; write the times as in {"cron": "0 9 * * *"}'
+        message = "applies only to cron and oncalendar; write the times as cron, such as 0 9 * * *"
         reader.reject(given[0], message, "conflict")
     elif "calendar" not in given and given[0] != "repeat":
         reader.reject(given[0], "needs a calendar, which says what days are open", "conflict")
@@ -57,7 +57,7 @@ def read_day_filter(reader: _Reader, kind: ScheduleKind | None) -> DayFilter | N
         elif kind is not None and not all(one.day_rule.every_day for one in kind.cron_fields()):
             message = (
                 f"chooses the day, so {kind.name} may restrict only times and months, "
-                'as in {"cron": "0 18 * * *"}'
+                "as the cron expression 0 18 * * * does"
             )
             reader.reject("business_day", message, "conflict")
     return days
