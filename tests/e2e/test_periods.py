@@ -80,6 +80,26 @@ def test_a_failed_chain_is_repaired_from_its_page(
     expect(page.locator(MAIN_BUTTON)).to_have_text("Trigger now")
     expect(page.get_by_role("main")).to_be_focused()
 
+    runs = node.get("/executions", job="extract")["items"]
+    assert [run.get("repair") for run in runs] == [True, None, None]
+    look.navigate(f"/executions/{runs[0]['id']}")
+    expect(page.get_by_role("main")).to_contain_text("TriggerRepair")
+    assert "repair" not in node.post(f"/executions/{runs[0]['id']}/retry", expect=202)
+
+
+def test_the_trigger_of_a_parent_offers_to_run_its_chain(visit: VisitFactory, node: Tocsin) -> None:
+    with answering(lambda _: Answer(200, "ok")) as target:
+        create_chain(node, target, {"cron": f"0 {(datetime.now(UTC).hour + 12) % 24} * * *"})
+        page = visit().open("/jobs/extract")
+        page.get_by_role("button", name="Trigger now").click()
+        expect(page.get_by_role("dialog")).to_contain_text("extract, then load, then report")
+        page.get_by_role("button", name="Run the chain").click()
+        expect(page.get_by_role("gridcell", name=": Done.")).to_have_count(3)
+        assert called_jobs(target) == list(CHAIN)
+        page.get_by_role("button", name="Trigger now").click()
+        page.get_by_role("button", name="Trigger only this job").click()
+        expect(page.get_by_role("gridcell", name=": Done.")).to_have_count(4)
+
 
 def test_the_grid_is_used_by_keyboard_and_on_a_phone(
     visit: VisitFactory, node: Tocsin, service: Service

@@ -29,3 +29,8 @@ export function tryJob(definition: Definition) {
   const body = definition as unknown as JobIn;
   return unwrap(api.POST("/api/v1/jobs:try", { bodySerializer, body }));
 }
+
+/** Converts a curl command to the fields of a job. */
+export function convertCurl(command: string) {
+  return unwrap(api.POST("/api/v1/jobs:convert", { body: { command } }));
+}

@@ -1,3 +1,4 @@
+import { capitalize } from "../lib/text";
 import type { Problem } from "./schema";
 
 /** A failed API request. `status` is 0 if no response arrived. */
@@ -36,4 +37,9 @@ export function isMissing(error: unknown): boolean {
 /** The message of any thrown value. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
+}
+
+/** The message of an error for a form with one input, without the name of the field. */
+export function inputMessageOf(error: unknown): string {
+  return capitalize((error instanceof ApiError && error.fields[0]?.message) || messageOf(error));
 }

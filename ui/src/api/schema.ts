@@ -886,6 +886,26 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/jobs:convert": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Convert a curl command to the fields of a job
+         * @description Reads it as `tocsin import` does, and calls nothing. A password, and a variable that holds a credential, become references to secrets.
+         */
+        post: operations["convertCurl"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs:recent": {
         parameters: {
             query?: never;
@@ -3962,6 +3982,11 @@ export interface components {
                 [key: string]: unknown;
             };
             /**
+             * Unselected
+             * @description Why the channel receives no alerts, if it is enabled and nothing selects it.
+             */
+            unselected: string | null;
+            /**
              * Updated At
              * Format: date-time
              * @example 2026-12-24T18:00:00Z
@@ -4443,6 +4468,40 @@ export interface components {
             timezone?: string | null;
             /** @description Skip the runs of a closed day (default), or move them to an open one. */
             when_closed?: ("skip" | "next" | "previous") | null;
+        };
+        /**
+         * CurlIn
+         * @description A curl command, as it is typed in a shell.
+         */
+        CurlIn: {
+            /** Command */
+            command: string;
+        };
+        /**
+         * CurlOut
+         * @description The fields of a job that makes a command's request. They are validated when it is saved.
+         */
+        CurlOut: {
+            /**
+             * Notes
+             * @description What to check before saving.
+             */
+            notes: string[];
+            /**
+             * Retry
+             * @description Null without `--retry`.
+             */
+            retry: {
+                [key: string]: unknown;
+            } | null;
+            /** Secrets */
+            secrets: components["schemas"]["RequiredSecretOut"][];
+            /** Success */
+            success: string[] | null;
+            /** Target */
+            target: {
+                [key: string]: unknown;
+            };
         };
         /**
          * CurrentPauseOut
@@ -5045,6 +5104,11 @@ export interface components {
             queued: boolean;
             /** @description While waiting: `upstream` if it waits for its parents. While running: a cancellation that the target has not confirmed. */
             reason: components["schemas"]["Reason"] | null;
+            /**
+             * Repair
+             * @description True for a backfill run of a repair.
+             */
+            repair?: boolean;
             retries?: components["schemas"]["RetriesOut"];
             /** Retry Of */
             retry_of: string | null;
@@ -5161,6 +5225,11 @@ export interface components {
             queued: boolean;
             /** @description While waiting: `upstream` if it waits for its parents. While running: a cancellation that the target has not confirmed. */
             reason: components["schemas"]["Reason"] | null;
+            /**
+             * Repair
+             * @description True for a backfill run of a repair.
+             */
+            repair?: boolean;
             /** Retry Of */
             retry_of: string | null;
             /**
@@ -8216,6 +8285,11 @@ export interface components {
             /** Id */
             id: string;
             reason: components["schemas"]["Reason"] | null;
+            /**
+             * Repair
+             * @description Whether it is a backfill run of a repair.
+             */
+            repair: boolean;
             state: components["schemas"]["State"];
             trigger: components["schemas"]["TriggerKind"];
         };
@@ -9254,6 +9328,19 @@ export interface components {
             name: string;
             /** Value */
             value: string;
+        };
+        /**
+         * RequiredSecretOut
+         * @description A secret that a converted target refers to.
+         */
+        RequiredSecretOut: {
+            /**
+             * Content
+             * @description What to store in it.
+             */
+            content: string;
+            /** Name */
+            name: string;
         };
         /**
          * ResourceKindList
@@ -11281,6 +11368,11 @@ export interface components {
             arrived: boolean;
             /** Error */
             error: string | null;
+            /**
+             * Unselected
+             * @description Why the channel receives no alerts, if it is enabled and nothing selects it.
+             */
+            unselected: string | null;
         };
         /**
          * ThisNodeOut
@@ -11581,6 +11673,8 @@ export type CredentialIn = components['schemas']['CredentialIn'];
 export type CredentialList = components['schemas']['CredentialList'];
 export type CredentialOut = components['schemas']['CredentialOut'];
 export type CronIn = components['schemas']['CronIn'];
+export type CurlIn = components['schemas']['CurlIn'];
+export type CurlOut = components['schemas']['CurlOut'];
 export type CurrentPauseOut = components['schemas']['CurrentPauseOut'];
 export type DatabaseOut = components['schemas']['DatabaseOut'];
 export type DeferredIn = components['schemas']['DeferredIn'];
@@ -11763,6 +11857,7 @@ export type ReportMonitorIn = components['schemas']['ReportMonitorIn'];
 export type ReportOut = components['schemas']['ReportOut'];
 export type ReportPage = components['schemas']['ReportPage'];
 export type RequestHeaderOut = components['schemas']['RequestHeaderOut'];
+export type RequiredSecretOut = components['schemas']['RequiredSecretOut'];
 export type ResourceKindList = components['schemas']['ResourceKindList'];
 export type ResourceKindOut = components['schemas']['ResourceKindOut'];
 export type ResourcesIn = components['schemas']['ResourcesIn'];
@@ -18780,6 +18875,128 @@ export interface operations {
             };
             /** @description The database is unavailable; retry */
             503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    convertCurl: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "command": "curl -X POST https://example.com/hook -d a=1"
+                 *     }
+                 */
+                "application/json": components["schemas"]["CurlIn"];
+            };
+        };
+        responses: {
+            /** @description The fields */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["CurlOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
                 headers: {
                     [name: string]: unknown;
                 };

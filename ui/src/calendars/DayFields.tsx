@@ -31,7 +31,7 @@ interface Props {
 /** The calendar and repeat of a recurring schedule, collapsed while they are unused. */
 export function DayFields({ path, value, errors, onChange }: Props) {
   const list = useId();
-  const isUsed = Boolean(value.calendar || value.unit);
+  const isUsed = Boolean(value.calendar || value.unit || isMonthly(value));
   const [expanded, setExpanded] = useState(isUsed);
   // Only suggestions, because a key that is limited to tags cannot list calendars.
   const [focused, setFocused] = useState(false);
@@ -88,7 +88,7 @@ export function DayFields({ path, value, errors, onChange }: Props) {
             : "How the calendar changes the schedule."
         }
         data={RULES}
-        disabled={!value.calendar.trim()}
+        disabled={!value.calendar.trim() && !monthly}
         {...input("rule", 6, "when_closed")}
       />
       {monthly ? (

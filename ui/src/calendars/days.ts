@@ -34,8 +34,9 @@ export function daysForm({ calendar, when_closed, business_day, repeat }: Schedu
   };
 }
 
-export function isMonthly({ calendar, rule }: DaysForm): boolean {
-  return calendar.trim() !== "" && rule === "monthly";
+/** It holds without a calendar too, so that the schedule is refused instead of running daily. */
+export function isMonthly({ rule }: DaysForm): boolean {
+  return rule === "monthly";
 }
 
 /** The schedule fields that are in use. */

@@ -319,7 +319,7 @@ function Cells({ execution, withJob }: RowProps) {
       </span>
       {!withJob && (
         <span className="dim" role="cell">
-          {triggerLabel(execution.trigger)}
+          {triggerLabel(execution)}
         </span>
       )}
       <span className="right num" role="cell">

@@ -8,21 +8,29 @@ import { AT_MOST_ONCE_WARNING } from "../lib/labels";
 
 interface Props {
   job: { name: string; delivery?: string; params?: JobOut["params"] };
+  /** The parameters of an earlier run, which replace the defaults. */
+  earlier: Record<string, string> | undefined;
   onTrigger: (options: TriggerIn) => Promise<void>;
 }
 
 /** Opens a dialog for a run's parameters and date. It stays open if the server refuses them. */
-export function askForTrigger(job: Props["job"], onTrigger: Props["onTrigger"]): void {
+export function askForTrigger(
+  job: Props["job"],
+  earlier: Props["earlier"],
+  onTrigger: Props["onTrigger"],
+): void {
   modals.open({
     title: `Trigger ${job.name}`,
-    children: <TriggerForm job={job} onTrigger={onTrigger} />,
+    children: <TriggerForm job={job} earlier={earlier} onTrigger={onTrigger} />,
   });
 }
 
-function TriggerForm({ job, onTrigger }: Props) {
+function TriggerForm({ job, earlier, onTrigger }: Props) {
   const declared = Object.entries(job.params ?? {});
   const [params, setParams] = useState(() =>
-    Object.fromEntries(declared.map(([name, one]) => [name, one.default ?? ""])),
+    Object.fromEntries(
+      declared.map(([name, declaration]) => [name, earlier?.[name] ?? declaration.default ?? ""]),
+    ),
   );
   const [fireTime, setFireTime] = useState("");
   const [pending, setPending] = useState(false);

@@ -29,8 +29,8 @@ export const LIST_KEYS = [
 ] as const;
 
 export const JOB_KEYS = [
-  { keys: ["t"], does: "Trigger job" },
-  { keys: ["p"], does: "Pause or resume" },
+  { keys: ["t"], does: "Trigger job…" },
+  { keys: ["p"], does: "Pause or resume…" },
   { keys: ["e"], does: "Edit" },
 ] as const;
 

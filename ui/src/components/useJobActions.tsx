@@ -5,12 +5,14 @@ import { Link } from "react-router";
 import { jobMutations, queryKeys } from "../api/queries";
 import type { JobOut, JobPauseIn } from "../api/schema";
 import { useSession } from "../api/session";
+import { AT_MOST_ONCE_WARNING } from "../lib/labels";
 import type { Action } from "../lib/permissions";
-import { count } from "../lib/text";
+import { capitalize, count } from "../lib/text";
 import { applyToEach, describeSelection } from "./applyToEach";
 import { askForNote } from "./askForNote";
 import { askForTrigger } from "./askForTrigger";
 import { confirmIfAtMostOnce } from "./confirmIfAtMostOnce";
+import { confirmShortcut } from "./confirmShortcut";
 import { showActionToast } from "./showActionToast";
 
 export interface JobRef {
@@ -54,6 +56,12 @@ const UNDO: Partial<Record<JobAction, JobAction>> = {
   resume: "pause",
   skip: "unskip",
   unskip: "skip",
+};
+
+const SHORTCUT_EFFECTS = {
+  trigger: "The job runs now. Its schedule is not affected.",
+  pause: "No scheduled run starts until the job is resumed.",
+  resume: "The job runs on its schedule again.",
 };
 
 /** Actions on one or more jobs. Reversible actions offer an undo instead of a confirmation. */
@@ -128,9 +136,9 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     );
   }
 
-  /** Triggers a job with the parameters and date that the user enters. */
-  function triggerWithOptions(job: JobRef): void {
-    askForTrigger(job, async (options) => {
+  /** Triggers a job with the parameters and date that the user enters, starting from `params`. */
+  function triggerWithOptions(job: JobRef, params?: Record<string, string>): void {
+    askForTrigger(job, params, async (options) => {
       const execution = await jobMutations.trigger(job.id, options);
       void refresh();
       onDone?.("trigger", [job]);
@@ -183,5 +191,15 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     });
   }
 
-  return { confirmAndRun, run, triggerWithOptions };
+  /** Runs the action of a keyboard shortcut, always after confirmation. */
+  function runFromShortcut(action: keyof typeof SHORTCUT_EFFECTS, job: JobRef): void {
+    const isRisky = action === "trigger" && job.delivery === "at_most_once";
+    const effect = isRisky ? AT_MOST_ONCE_WARNING : SHORTCUT_EFFECTS[action];
+    confirmShortcut(capitalize(action), job.name, effect, () => {
+      if (action === "trigger" && job.params) triggerWithOptions(job);
+      else void run(action, [job]);
+    });
+  }
+
+  return { confirmAndRun, run, runFromShortcut, triggerWithOptions };
 }

@@ -1,7 +1,6 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { api, unwrap } from "../api/client";
-import { executionPageQuery, queryKeys } from "../api/queries";
+import { executionPageQuery } from "../api/queries";
 import type { GridRowOut, JobOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
@@ -13,18 +12,13 @@ import { PeriodGrid } from "../periods/PeriodGrid";
 import { periodGridQuery } from "../periods/queries";
 import { ParentResults, WaitDeadline } from "./ParentWait";
 import { awaitsParents, parentPage } from "./parents";
+import { dependenciesQuery } from "./query";
 
 const WAITING_RUNS = 3;
 
 /** A job's chain by periods, its waiting runs, parents and children. Nothing if it has neither. */
 export function JobDependencies({ job }: { job: JobOut }) {
-  const { data } = useQuery({
-    queryKey: [queryKeys.job, job.id, "dependencies", job.version],
-    queryFn: ({ signal }) =>
-      unwrap(
-        api.GET("/api/v1/jobs/{ref}/dependencies", { params: { path: { ref: job.id } }, signal }),
-      ),
-  });
+  const { data } = useQuery(dependenciesQuery(job));
   const history = useQuery(executionPageQuery({ job: job.id, limit: 100 }));
   const grid = useQuery(periodGridQuery(job.id)).data;
   if (!data || data.parents.length + data.children.length === 0) return null;

@@ -7,6 +7,7 @@ import type { JobIn } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { RelTime } from "../components/Time";
 import type { FieldError } from "../lib/fields";
+import { capitalize } from "../lib/text";
 import { clockTime, formatDay, offsetName } from "../lib/time";
 
 /** Fetches the description and next runs of a schedule, debounced while the user types. */
@@ -38,7 +39,7 @@ export function SchedulePreview({
         {error ? (
           <div className="blank tone-bad" role="status">
             {error instanceof ApiError && error.fields[0]
-              ? `${error.fields[0].field.replace("schedule.", "")} ${error.fields[0].message}`
+              ? describeError(error.fields[0])
               : messageOf(error)}
           </div>
         ) : data ? (
@@ -91,6 +92,10 @@ export function SchedulePreview({
       </div>
     </Panel>
   );
+}
+
+function describeError({ field, message }: FieldError): string {
+  return `${capitalize(field.replace("schedule.", "").replaceAll("_", " "))} ${message}`;
 }
 
 /** Merges the schedule errors from the preview into the form's errors. */

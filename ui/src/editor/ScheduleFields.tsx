@@ -1,12 +1,13 @@
-import { Button, NativeSelect, NumberInput, Textarea, TextInput } from "@mantine/core";
+import { Button, Textarea, TextInput } from "@mantine/core";
 import { IconChevronDown } from "@tabler/icons-react";
 import { type ReactNode, useState } from "react";
+import { BusinessDayCalendar } from "../calendars/BusinessDayCalendar";
 import { DayFields } from "../calendars/DayFields";
 import { Segments } from "../components/Segments";
-import { Chips } from "../forms/inputs";
-import { fromCron, type SimpleSchedule, toCron, WEEKDAYS } from "../lib/cron";
+import { fromCron } from "../lib/cron";
 import { errorsAt, type JobForm, type ScheduleKind } from "../lib/form";
 import { fromWallTime, toWallTime } from "../lib/time";
+import { CronBuilder, cronForDays, isOnBusinessDay } from "./CronBuilder";
 import { ZoneSelect } from "./ZoneSelect";
 
 type Errors = readonly { field: string; message: string }[];
@@ -51,6 +52,7 @@ export function ScheduleFields({
 }) {
   const help = HELP_TEXTS[subject];
   const follows = value.kind === "after";
+  const onBusinessDay = value.kind === "simple" && isOnBusinessDay(value);
   const scheduleError = errors.find((error) => error.field === "schedule");
   const [expanded, setExpanded] = useState(
     Boolean(value.jitter || value.starts_at || value.ends_at || value.anchor),
@@ -93,7 +95,13 @@ export function ScheduleFields({
       </div>
       <div className="fields">
         {value.kind === "simple" && (
-          <CronBuilder cron={value.cron} onChange={(cron) => onChange({ cron })} />
+          <CronBuilder
+            value={value}
+            businessDayError={
+              value.days.calendar ? errorsAt(errors, "schedule.business_day") : undefined
+            }
+            onChange={onChange}
+          />
         )}
         {value.kind === "cron" && (
           <TextInput
@@ -149,6 +157,13 @@ export function ScheduleFields({
             time zone applies to <code className="nowrap">{"{{ fire_date }}"}</code>.
           </p>
         )}
+        {onBusinessDay && (
+          <BusinessDayCalendar
+            value={value.days.calendar}
+            errors={errors}
+            onChange={(calendar) => onChange({ days: { ...value.days, calendar } })}
+          />
+        )}
         {follows ? (
           parents
         ) : (
@@ -160,12 +175,17 @@ export function ScheduleFields({
             onChange={(timezone) => onChange({ timezone })}
           />
         )}
-        {["simple", "cron", "oncalendar"].includes(value.kind) && (
+        {["simple", "cron", "oncalendar"].includes(value.kind) && !onBusinessDay && (
           <DayFields
             path="schedule"
             value={value.days}
             errors={errors}
-            onChange={(days) => onChange({ days })}
+            onChange={(days) =>
+              onChange({
+                days,
+                cron: value.kind === "simple" ? cronForDays({ ...value, days }) : value.cron,
+              })
+            }
           />
         )}
         {follows || value.kind === "on_demand" ? null : showMore ? (
@@ -264,101 +284,5 @@ function DateTimeInput({
         onChange(Number.isNaN(found) ? "" : new Date(found).toISOString());
       }}
     />
-  );
-}
-
-const KINDS = [
-  { value: "minutes", label: "Every few minutes" },
-  { value: "hourly", label: "Hourly" },
-  { value: "daily", label: "Daily" },
-  { value: "weekly", label: "Weekly" },
-  { value: "monthly", label: "Monthly" },
-];
-const STEPS = [1, 2, 3, 4, 5, 6, 10, 12, 15, 20, 30];
-
-/** Builds a cron expression from simple inputs, and displays it. */
-function CronBuilder({ cron, onChange }: { cron: string; onChange: (cron: string) => void }) {
-  const simple: SimpleSchedule = fromCron(cron) ?? { kind: "daily", hour: 9, minute: 0 };
-  const set = (next: SimpleSchedule) => onChange(toCron(next));
-  const hour = "hour" in simple ? simple.hour : 9;
-  const minute = "minute" in simple ? simple.minute : 0;
-  const choose = (kind: string) => {
-    if (kind === "minutes") set({ kind, every: 15 });
-    else if (kind === "hourly") set({ kind, minute });
-    else if (kind === "daily") set({ kind, hour, minute });
-    else if (kind === "weekly") set({ kind, days: [1, 2, 3, 4, 5], hour, minute });
-    else if (kind === "monthly") set({ kind, day: 1, hour, minute });
-  };
-  return (
-    <div
-      style={{
-        gridColumn: "span 7",
-        display: "flex",
-        flexWrap: "wrap",
-        gap: 10,
-        alignItems: "flex-end",
-      }}
-    >
-      <NativeSelect
-        label="Frequency"
-        description={`Cron: ${cron}`}
-        data={KINDS}
-        value={simple.kind}
-        onChange={(event) => choose(event.currentTarget.value)}
-      />
-      {simple.kind === "minutes" && (
-        <NativeSelect
-          label="Interval in minutes"
-          data={STEPS.map(String)}
-          value={String(simple.every)}
-          onChange={(event) => set({ ...simple, every: Number(event.currentTarget.value) })}
-        />
-      )}
-      {simple.kind === "hourly" && (
-        <NumberInput
-          w={120}
-          label="At minute"
-          min={0}
-          max={59}
-          clampBehavior="strict"
-          value={simple.minute}
-          onChange={(value) => set({ ...simple, minute: Number(value) || 0 })}
-        />
-      )}
-      {simple.kind === "monthly" && (
-        <NumberInput
-          w={100}
-          label="Day"
-          min={1}
-          max={31}
-          clampBehavior="strict"
-          value={simple.day}
-          onChange={(value) => set({ ...simple, day: Math.max(1, Number(value) || 1) })}
-        />
-      )}
-      {simple.kind === "weekly" && (
-        <Chips
-          label="Days"
-          required
-          options={[1, 2, 3, 4, 5, 6, 0].map((day) => [day, WEEKDAYS[day] as string] as const)}
-          value={simple.days}
-          onChange={(days) => set({ ...simple, days })}
-        />
-      )}
-      {(simple.kind === "daily" || simple.kind === "weekly" || simple.kind === "monthly") && (
-        <TextInput
-          w={132}
-          type="time"
-          label="At"
-          value={`${String(simple.hour).padStart(2, "0")}:${String(simple.minute).padStart(2, "0")}`}
-          onChange={(event) => {
-            const [h, m] = event.currentTarget.value.split(":").map(Number);
-            if (h !== undefined && m !== undefined && !Number.isNaN(h + m)) {
-              set({ ...simple, hour: h, minute: m });
-            }
-          }}
-        />
-      )}
-    </div>
   );
 }

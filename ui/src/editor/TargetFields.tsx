@@ -1,3 +1,4 @@
+import type { ReactNode } from "react";
 import { Segments } from "../components/Segments";
 import { KINDS, TARGETS, type TargetForm } from "../targets";
 import type { FieldsProps } from "../targets/kind";
@@ -17,7 +18,12 @@ const PLACEHOLDERS = [
   "attempt",
 ];
 
-export function TargetFields({ value, onChange, errors }: FieldsProps<TargetForm>) {
+export function TargetFields({
+  value,
+  onChange,
+  errors,
+  intro,
+}: FieldsProps<TargetForm> & { intro: ReactNode }) {
   const { Fields, placeholders } = TARGETS[value.kind];
   const kinds = KINDS.filter((kind) => kind !== "unknown" || value.unknown);
   // An error about the whole target is displayed at the kind's main input.
@@ -34,6 +40,7 @@ export function TargetFields({ value, onChange, errors }: FieldsProps<TargetForm
           label="Target type"
         />
       </div>
+      {intro}
       <Fields value={value} onChange={onChange} errors={located} />
       {placeholders && (
         <p className="dim" style={{ margin: "10px 0 0" }}>

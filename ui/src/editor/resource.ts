@@ -5,6 +5,7 @@ import { fromCron } from "../lib/cron";
 import { readJob } from "../lib/definition";
 import { definitionFrom, type JobForm, jobToForm } from "../lib/form";
 import { refusalToDefine } from "../targets/permissions";
+import { defaultJobName } from "./defaultName";
 
 export const JOB: Resource<JobForm, JobOut> = {
   noun: "job",
@@ -19,6 +20,8 @@ export const JOB: Resource<JobForm, JobOut> = {
   },
   replaces: (initial, form) => (initial.target.kind === form.target.kind ? [] : ["target"]),
   secrets: ["target.auth.password", "target.auth.token"],
+  defaultName: defaultJobName,
+  isPaused: (job) => job.status === "paused",
   // PUT would restart a job that has ended.
   patch: true,
   refusal: ({ refusal }, form) => refusalToDefine(refusal, { [form.target.kind]: true }),

@@ -24,7 +24,7 @@ export function Statistics({ execution }: { execution: ExecutionOut }) {
           note={failure ? <ErrorKindLabel kind={failure} /> : undefined}
         />
         <Figure label="Host" value={latest?.host ?? "–"} />
-        <Figure label="Trigger" value={triggerLabel(execution.trigger)} />
+        <Figure label="Trigger" value={triggerLabel(execution)} />
         <Figure label="Start delay" value={delay === null ? "–" : formatMillis(delay)} />
         <Figure
           label="Duration"

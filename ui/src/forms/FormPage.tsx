@@ -110,7 +110,10 @@ function SubmitButton<F, Out extends Identified>({
     <Guarded reason={editor.refusal}>
       {(disabled) => (
         <Button type="submit" size="sm" loading={editor.saving} disabled={disabled}>
-          {label ?? (editor.stored ? "Save changes" : `Create ${editor.resource.noun}`)}
+          {label ??
+            (editor.stored
+              ? "Save changes"
+              : `Create ${editor.createsPaused ? "paused " : ""}${editor.resource.noun}`)}
         </Button>
       )}
     </Guarded>

@@ -37,6 +37,10 @@ export interface Resource<F, Out> {
   replaces?: (initial: F, form: F) => string[];
   /** The fields besides the name in which a duplicate differs from the original. */
   duplicate?: (original: Out, name: string) => Partial<Out>;
+  /** The name of a new resource for which the user enters none. */
+  defaultName?: (body: Definition) => string;
+  /** Whether a resource is paused, in which case its duplicate is too. */
+  isPaused?: (original: Out) => boolean;
   /** Dotted paths of inputs that hold secrets. */
   secrets?: readonly string[];
   /** Save with PATCH where a merge patch can express the change. */
@@ -92,12 +96,6 @@ function itemPath({ path }: { path: string }, ref: string): string {
 export async function load<F, Out>(resource: Resource<F, Out>, ref: string, signal?: AbortSignal) {
   const text = resource.fetch?.(ref, signal) ?? send("get", itemPath(resource, ref), { signal });
   return parseResponse(resource, await text);
-}
-
-export async function create<F, Out>(resource: Resource<F, Out>, body: Definition, key: string) {
-  if (resource.write) return parseResponse(resource, await resource.write(body, null));
-  const headers = { "Idempotency-Key": key };
-  return parseResponse(resource, await send("post", resource.path, { body, headers }));
 }
 
 /** Replace `base` with `wanted`. Fails with status 412 if the stored version is another one. */

@@ -8,12 +8,12 @@ import type { Definition } from "../lib/definition";
 import { errorsAt, type FieldError } from "../lib/fields";
 import { ALL_TAGS } from "../lib/permissions";
 import { randomUuid } from "../lib/uuid";
+import { create } from "./create";
 import { type Draft, draftOf, editsOf, readDraft, withEdits, writeDraft } from "./drafts";
 import { type Resolution, saveMerged } from "./merge";
 import {
   applyEdits,
   bodyOf,
-  create,
   type Identified,
   type Resource,
   refOf,
@@ -87,6 +87,7 @@ export function useEditor<F, Out extends Identified>(
 
   const { base, initial, form } = state;
   const stored = copy ? null : base;
+  const createsPaused = Boolean(copy && base && resource.isPaused?.(base));
   const edits = useMemo(() => editsOf(initial, form), [initial, form]);
   const dirty = edits.length > 0;
   const allowLeaving = useLeavePrompt(dirty);
@@ -109,7 +110,13 @@ export function useEditor<F, Out extends Identified>(
 
   async function write(resolution?: Resolution) {
     if (!stored) {
-      return { saved: await create(resource, validated(), requestKey.current), merged: false };
+      return {
+        saved: await create(resource, validated(), {
+          key: requestKey.current,
+          paused: createsPaused,
+        }),
+        merged: false,
+      };
     }
     // Merge sections with new secrets as a whole, so that a secret is never sent to a URL that
     // someone else has entered meanwhile.
@@ -165,6 +172,8 @@ export function useEditor<F, Out extends Identified>(
     resource,
     /** The version being edited; `null` while creating. */
     stored,
+    /** Whether the form creates the copy of a paused resource. */
+    createsPaused,
     initial,
     form,
     set,

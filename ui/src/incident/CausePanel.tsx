@@ -41,7 +41,7 @@ function CauseView({ cause: { example, subjects }, named }: { cause: Cause; name
           {output}
         </pre>
       )}
-      {example.hint && <div className="note">{example.hint}</div>}
+      {example.hint && <Hint text={example.hint} />}
       <dl className="facts">
         {subjects.length === 1 && example.description && (
           <>
@@ -108,5 +108,17 @@ function LastChange({ subject }: { subject: SubjectOut }) {
       <RelTime at={subject.definition_updated_at} />{" "}
       {Number.isNaN(changedAt) ? subject.changed : current && rest.join(" ")}
     </>
+  );
+}
+
+/** Shows the commands in a hint, which are in backticks, as code. */
+function Hint({ text }: { text: string }) {
+  const parts = text
+    .split("`")
+    .map((part, index) => (index % 2 ? <code key={part}>{part}</code> : part));
+  return (
+    <div className="note">
+      <div className="wrap">{parts}</div>
+    </div>
   );
 }

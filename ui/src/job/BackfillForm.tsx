@@ -14,12 +14,55 @@ import { randomUuid } from "../lib/uuid";
 import { formatPeriod } from "../periods/states";
 import "./backfill.css";
 
-/** Chooses a range of days, previews its periods, and starts their backfill. */
-export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) {
-  const client = useQueryClient();
+/** How many days the first range reaches back: a week, or else as far as suits the schedule. */
+const USUAL_DAYS = 7;
+const OTHER_DAYS: Record<string, number[]> = { empty: [35, 100, 370], too_large: [1, 0] };
+
+interface Props {
+  job: Job;
+  onDone: () => void;
+}
+
+function lastDays(job: Job, days: number): BackfillIn {
   const zone = job.schedule.timezone ?? "UTC";
   const day = (daysAgo: number) => toWallTime(serverTime.now() - daysAgo * DAY, zone).slice(0, 10);
-  const [request, setRequest] = useState<BackfillIn>({ from: day(7), to: day(0), all: false });
+  return { from: day(days), to: day(0), all: false };
+}
+
+function problemCode(error: unknown): string {
+  return (error instanceof ApiError && error.fields[0]?.code) || "";
+}
+
+/** Finds a recent range with at least one period, and with no more than a backfill takes. */
+async function findFirstRange(job: Job, signal: AbortSignal): Promise<BackfillIn> {
+  const check = (days: number) =>
+    previewBackfill(job.id, lastDays(job, days), signal).then(() => "", problemCode);
+  const problem = await check(USUAL_DAYS);
+  for (const days of OTHER_DAYS[problem] ?? []) {
+    if ((await check(days)) !== problem) return lastDays(job, days);
+  }
+  return lastDays(job, USUAL_DAYS);
+}
+
+/** Chooses a range of days, previews its periods, and starts their backfill. */
+export function BackfillForm({ job, onDone }: Props) {
+  const { data: first } = useQuery({
+    queryKey: ["backfill-range", job.id],
+    queryFn: ({ signal }) => findFirstRange(job, signal),
+    staleTime: Number.POSITIVE_INFINITY,
+    gcTime: 0,
+  });
+  return first ? (
+    <RangeForm job={job} onDone={onDone} first={first} />
+  ) : (
+    <SkeletonLines count={6} />
+  );
+}
+
+function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
+  const client = useQueryClient();
+  const zone = job.schedule.timezone ?? "UTC";
+  const [request, setRequest] = useState(first);
   const [key, setKey] = useState(randomUuid);
   const change = (part: Partial<BackfillIn>) => {
     setRequest({ ...request, ...part });
@@ -95,7 +138,11 @@ export function BackfillForm({ job, onDone }: { job: Job; onDone: () => void }) 
       />
       {preview.isLoading && <SkeletonLines count={3} />}
       {preview.data && <Preview preview={preview.data} />}
-      {error && <ErrorNote error={fieldError ? `${capitalize(fieldError)}.` : error} />}
+      {problem?.code === "empty" ? (
+        <div role="status">{capitalize(problem.message)}.</div>
+      ) : (
+        error && <ErrorNote error={fieldError ? `${capitalize(fieldError)}.` : error} />
+      )}
       <Button type="submit" size="md" disabled={total === 0} loading={start.isPending}>
         {total === 0 ? "Start backfill" : `Run ${count(total, "period")}`}
       </Button>

@@ -119,8 +119,9 @@ export function JobBackfill({ jobId }: { jobId: string }) {
             </ul>
           )}
           <div className="dim small wrap">
-            {period(backfill.first)} to {period(backfill.last)}, {timezone}. Started{" "}
-            <RelTime at={backfill.created_at} /> by {backfill.created_by}.
+            {period(backfill.first)}
+            {backfill.last !== backfill.first && ` to ${period(backfill.last)}`}, {timezone}.
+            Started <RelTime at={backfill.created_at} /> by {backfill.created_by}.
           </div>
         </div>
       </Panel>

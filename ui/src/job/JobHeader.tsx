@@ -16,6 +16,7 @@ import {
   IconTrash,
   IconX,
 } from "@tabler/icons-react";
+import { useQueryClient } from "@tanstack/react-query";
 import { Link, useNavigate } from "react-router";
 import { Links } from "../alerts/Links";
 import { SilenceMenu } from "../alerts/SilenceMenu";
@@ -26,7 +27,10 @@ import { LinkButton } from "../components/LinkButton";
 import { StatusBadge } from "../components/State";
 import { usePageShortcuts } from "../components/shortcuts";
 import { useJobActions } from "../components/useJobActions";
+import { dependenciesQuery } from "../dependencies/query";
+import { TriggerChain } from "../dependencies/TriggerChain";
 import { canTrigger } from "../jobs/query";
+import { jobTitle } from "../jobs/title";
 import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
@@ -39,18 +43,30 @@ import { BackfillForm } from "./BackfillForm";
 
 /** The header of a job's page, with its name, status and actions. */
 export function JobHeader({ job }: { job: Job }) {
+  const client = useQueryClient();
   const navigate = useNavigate();
   const { refusal } = useSession();
   const connection = useConnection();
   const zone = useZone();
   const [backfilling, backfillDialog] = useDisclosure();
-  const { confirmAndRun, run, triggerWithOptions } = useJobActions((action) => {
+  const [choosingChain, chainDialog] = useDisclosure();
+  const { confirmAndRun, run, runFromShortcut, triggerWithOptions } = useJobActions((action) => {
     if (action === "remove") void navigate("/jobs");
   });
 
   const paused = job.status === "paused";
   const pausable = paused || job.status === "active";
   const triggerable = canTrigger(job);
+  const trigger = () => confirmAndRun("trigger", [job]);
+  const triggerOrOfferChain = async () => {
+    // The children of a job without a schedule follow its triggers.
+    const mayLeadChain = job.next_fire_at !== null && refusal("retry") === null;
+    const links = mayLeadChain
+      ? await client.fetchQuery({ ...dependenciesQuery(job), retry: false }).catch(() => null)
+      : null;
+    if (links?.children.length) chainDialog.open();
+    else trigger();
+  };
   const repair = useRepair();
   const grid = useLiveGrid(job.id);
   // A repair omits paused jobs.
@@ -65,8 +81,8 @@ export function JobHeader({ job }: { job: Job }) {
   const managed = job.managed_by && `Edit it in the file of the runner ${job.managed_by}.`;
   const editRefusal = defineRefusal ?? managed ?? null;
   usePageShortcuts({
-    t: () => refusal("trigger") === null && triggerable && confirmAndRun("trigger", [job]),
-    p: () => refusal(toggleAction) === null && toggle(),
+    t: () => refusal("trigger") === null && triggerable && runFromShortcut("trigger", job),
+    p: () => refusal(toggleAction) === null && pausable && runFromShortcut(toggleAction, job),
     e: () => editRefusal === null && void navigate(`${path}/edit`),
   });
 
@@ -84,7 +100,7 @@ export function JobHeader({ job }: { job: Job }) {
     <div className="page-head">
       <div className="grow" style={{ minWidth: 240 }}>
         <h1 style={{ display: "flex", gap: "4px 10px", alignItems: "center", flexWrap: "wrap" }}>
-          {job.name}
+          {jobTitle(job)}
           <span style={{ fontSize: "0.8125rem" }}>
             {job.status === "active" && job.failing_since ? (
               <span className="state tone-bad" data-status="failing">
@@ -122,7 +138,7 @@ export function JobHeader({ job }: { job: Job }) {
               variant={repairable ? "default" : "filled"}
               leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
               disabled={disabled || !triggerable}
-              onClick={() => confirmAndRun("trigger", [job])}
+              onClick={triggerOrOfferChain}
             >
               Trigger now
             </Button>
@@ -265,8 +281,23 @@ export function JobHeader({ job }: { job: Job }) {
           </Menu.Dropdown>
         </Menu>
       </div>
-      <Modal opened={backfilling} onClose={backfillDialog.close} title={`Backfill ${job.name}`}>
+      <Modal
+        opened={backfilling}
+        onClose={backfillDialog.close}
+        title={`Backfill ${jobTitle(job)}`}
+      >
         <BackfillForm job={job} onDone={backfillDialog.close} />
+      </Modal>
+      <Modal opened={choosingChain} onClose={chainDialog.close} title={`Trigger ${jobTitle(job)}`}>
+        <TriggerChain
+          repairable={repairable}
+          job={job}
+          onDone={chainDialog.close}
+          onTriggerAlone={() => {
+            chainDialog.close();
+            trigger();
+          }}
+        />
       </Modal>
       {repair.dialog}
     </div>

@@ -121,7 +121,8 @@ export function outcomeLabel(execution: {
 }
 
 /** The label for what triggered an execution. */
-export function triggerLabel(trigger: string): string {
+export function triggerLabel({ trigger, repair }: { trigger: string; repair?: boolean }): string {
+  if (repair) return "Repair";
   const known: Record<TriggerKind, string> = {
     schedule: "Schedule",
     manual: "Manual",

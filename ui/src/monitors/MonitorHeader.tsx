@@ -11,6 +11,7 @@ import { Link, useNavigate } from "react-router";
 import { SilenceMenu } from "../alerts/SilenceMenu";
 import type { MonitorOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { confirmShortcut } from "../components/confirmShortcut";
 import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { PauseNote } from "../components/PauseNote";
@@ -31,7 +32,15 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
   const editRoute = `${monitorPath(monitor)}/edit`;
   const toggleRefusal = refusal(paused ? "resume" : "pause");
   usePageShortcuts({
-    p: () => toggleRefusal === null && (paused ? resume.mutate() : pause.mutate(null)),
+    p: () =>
+      toggleRefusal === null &&
+      (paused
+        ? confirmShortcut("Resume", monitor.name, "Its runs are expected again.", () =>
+            resume.mutate(),
+          )
+        : confirmShortcut("Pause", monitor.name, "It raises no alerts while it is paused.", () =>
+            pause.mutate(null),
+          )),
     e: () => refusal("define") === null && void navigate(editRoute),
   });
   return (

@@ -192,6 +192,7 @@ export const MONITOR: Resource<MonitorForm, MonitorOut> = {
   page: monitorPath,
   // Pings by slug must not reach the duplicate, and lists show the title instead of the name.
   duplicate: ({ title }, name) => ({ slug: name, title: title && `${title.slice(0, 90)} (copy)` }),
+  isPaused: (monitor) => monitor.status === "paused",
   refusal: ({ refusal }) => refusal("define"),
 };
 

@@ -1,4 +1,11 @@
-import { IconAlertTriangle, IconBan, IconBellOff, IconCircleDot, IconPlus, IconX } from "@tabler/icons-react";
+import {
+  IconAlertTriangle,
+  IconBan,
+  IconBellOff,
+  IconCircleDot,
+  IconPlus,
+  IconX,
+} from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { channelKindsQuery, channelsQuery } from "../alerts/queries";

@@ -13,6 +13,8 @@ import { Guarded } from "../components/Guarded";
 import { Panel } from "../components/Panel";
 import { ParentFields } from "../dependencies/ParentFields";
 import { useParentSchedule } from "../dependencies/useParentSchedule";
+import { CurlImport } from "../editor/CurlImport";
+import { defaultJobName } from "../editor/defaultName";
 import { ParameterFields } from "../editor/ParameterFields";
 import { PolicyFields, policySummary, RetryFields, retrySummary } from "../editor/PolicyFields";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
@@ -102,7 +104,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           editor={editor}
           renames
           description="Optional. Use a-z, 0-9, dot, dash or underscore."
-          placeholder="nightly-report"
+          placeholder={stored ? undefined : defaultJobName(editor.definition)}
         />
         <TagsInput
           label="Tags"
@@ -120,11 +122,16 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         />
       </Section>
       <Section title="Target" plain>
-        <TargetFields
-          value={form.target}
-          onChange={(change) => set({ target: { ...form.target, ...change } })}
-          errors={errors}
-        />
+        <CurlImport editor={editor}>
+          {(controls) => (
+            <TargetFields
+              intro={controls}
+              value={form.target}
+              onChange={(change) => set({ target: { ...form.target, ...change } })}
+              errors={errors}
+            />
+          )}
+        </CurlImport>
       </Section>
       <Advanced
         title="Parameters"

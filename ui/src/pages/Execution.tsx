@@ -19,6 +19,7 @@ import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { Failure } from "../execution/Failure";
 import { OpenAttempt } from "../execution/OpenAttempt";
 import { Output } from "../execution/Output";
+import { RunAgain } from "../execution/RunAgain";
 import { Statistics } from "../execution/Statistics";
 import { describeReason, shownState, stateDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
@@ -319,6 +320,7 @@ function Actions({ execution }: { execution: ExecutionOut }) {
       >
         History
       </Button>
+      {execution.params && <RunAgain execution={execution} />}
       <Guarded reason={refusal(live ? "cancel" : "retry")}>
         {(disabled) =>
           live ? (

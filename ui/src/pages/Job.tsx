@@ -15,6 +15,7 @@ import { JobDefinition } from "../job/JobDefinition";
 import { JobHeader } from "../job/JobHeader";
 import { JobOverview } from "../job/JobOverview";
 import { JobProblem } from "../job/JobProblem";
+import { jobTitle } from "../jobs/title";
 import type { Job as JobRead } from "../lib/definition";
 import { useTitle } from "../lib/useTitle";
 import { oneOf, useUrlState } from "../lib/useUrlState";
@@ -25,7 +26,7 @@ const TABS = ["overview", "history", "definition"] as const;
 export default function Job() {
   const { ref = "" } = useParams();
   const job = useQuery(jobQuery(ref));
-  useTitle(job.data?.name ?? "Job");
+  useTitle(job.data ? jobTitle(job.data) : "Job");
   if (job.error && !job.data) {
     if (job.error instanceof ApiError && job.error.status === 404) {
       return <NotFound what="job" why={job.error.message} />;

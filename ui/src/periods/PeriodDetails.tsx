@@ -78,7 +78,7 @@ function Runs({ period }: { period: JobPeriodOut }) {
         <li key={run.id}>
           <StateMark state={run.state} />
           <Link className="link" to={`/executions/${run.id}`}>
-            {triggerLabel(run.trigger)}
+            {triggerLabel(run)}
             {run.finished_at && (
               <>
                 , ended <RelTime at={run.finished_at} />

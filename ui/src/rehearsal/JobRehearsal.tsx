@@ -38,7 +38,9 @@ export function JobRehearsal({
     <Panel title="Next 12 months" aside={stale ? "Simulating…" : undefined}>
       {error ? (
         <span className="dim">
-          {field ? `Fix ${field} to see the simulation.` : messageOf(error)}
+          {field
+            ? `Fix ${field.startsWith("schedule.") ? "the schedule" : field} to see the simulation.`
+            : messageOf(error)}
         </span>
       ) : !data ? (
         <span className="dim">…</span>

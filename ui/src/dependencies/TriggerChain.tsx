@@ -1,0 +1,91 @@
+import { Button, Group } from "@mantine/core";
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { useState } from "react";
+import { backfillsQuery, previewBackfill, startBackfill } from "../api/backfills";
+import type { JobOut } from "../api/schema";
+import { ErrorNote } from "../components/ErrorNote";
+import { SkeletonLines } from "../components/Panel";
+import { AT_MOST_ONCE_WARNING } from "../lib/labels";
+import { count } from "../lib/text";
+import { randomUuid } from "../lib/uuid";
+import { formatPeriod } from "../periods/states";
+import { findLatestPeriod } from "./query";
+
+const LISTED_JOBS = 5;
+
+/** Offers to run a scheduled job's chain, because a plain trigger starts none of its children. */
+export function TriggerChain({
+  job,
+  repairable,
+  onTriggerAlone,
+  onDone,
+}: {
+  job: JobOut;
+  /** Whether the chain has failed work. */
+  repairable: boolean;
+  onTriggerAlone: () => void;
+  onDone: () => void;
+}) {
+  const client = useQueryClient();
+  const [key] = useState(randomUuid);
+  const chain = useQuery({
+    queryKey: ["chain-preview", job.id],
+    queryFn: async ({ signal }) => {
+      const period = await findLatestPeriod(job.id, signal);
+      if (period === null) return null;
+      const request = { from: period, to: period, all: true, downstream: true };
+      return { request, preview: await previewBackfill(job.id, request, signal) };
+    },
+    staleTime: Number.POSITIVE_INFINITY,
+    gcTime: 0,
+    retry: false,
+  });
+  const start = useMutation({
+    mutationFn: async () => chain.data && startBackfill(job.id, chain.data.request, key),
+    onSuccess: onDone,
+    onSettled: () => client.invalidateQueries({ queryKey: backfillsQuery(job.id).queryKey }),
+  });
+  const error = chain.error ?? start.error;
+  const preview = chain.data?.preview;
+  const [period] = preview?.periods ?? [];
+  const children = Object.keys(preview?.downstream ?? {});
+  const unlisted = children.length - LISTED_JOBS;
+  return (
+    <div className="grid">
+      <div>
+        The jobs after {job.name} follow its scheduled periods. A trigger does not start them.
+      </div>
+      {chain.isPending && <SkeletonLines count={2} />}
+      {preview && period ? (
+        <div className="wrap" role="status">
+          <strong>The chain</strong> runs the latest period,{" "}
+          {formatPeriod(period, preview.timezone)}, even if it is done:{" "}
+          {[job.name, ...children.slice(0, LISTED_JOBS)].join(", then ")}
+          {unlisted > 0 && ` and ${count(unlisted, "more job")}`}.{" "}
+          {job.delivery === "at_most_once" && AT_MOST_ONCE_WARNING}
+        </div>
+      ) : (
+        chain.isSuccess && (
+          <div role="status">
+            {preview ? "The latest period is in progress." : "There is no recent period to run."}
+          </div>
+        )
+      )}
+      {repairable && <div>To run only what has failed, close this and choose Repair.</div>}
+      {error && <ErrorNote error={error} />}
+      <Group gap={8}>
+        <Button
+          size="sm"
+          disabled={!period}
+          loading={start.isPending}
+          onClick={() => start.mutate()}
+        >
+          Run the chain
+        </Button>
+        <Button size="sm" variant="default" onClick={onTriggerAlone}>
+          Trigger only this job
+        </Button>
+      </Group>
+    </div>
+  );
+}

@@ -1,0 +1,39 @@
+import { queryOptions } from "@tanstack/react-query";
+import { api, unwrap } from "../api/client";
+import { queryKeys } from "../api/queries";
+import type { JobOut } from "../api/schema";
+import { serverTime } from "../lib/clock";
+import { DAY, HOUR } from "../lib/time";
+
+export function dependenciesQuery({ id, version }: Pick<JobOut, "id" | "version">) {
+  return queryOptions({
+    queryKey: [queryKeys.job, id, "dependencies", version],
+    queryFn: ({ signal }) =>
+      unwrap(api.GET("/api/v1/jobs/{ref}/dependencies", { params: { path: { ref: id } }, signal })),
+  });
+}
+
+const LOOK_BACK = [HOUR / 60, HOUR, DAY, 35 * DAY, 370 * DAY];
+const PAGE = 100;
+const MAX_PAGES = 15;
+
+/** A job's latest scheduled time, or `null` if none is found in the last year. */
+export async function findLatestPeriod(ref: string, signal: AbortSignal): Promise<string | null> {
+  const now = serverTime.now();
+  const pastTimes = async (after: string) => {
+    const params = { path: { ref }, query: { after, count: PAGE } };
+    const { items } = await unwrap(api.GET("/api/v1/jobs/{ref}/preview", { params, signal }));
+    return items.map((run) => run.fire_time).filter((time) => Date.parse(time) <= now);
+  };
+  for (const span of LOOK_BACK) {
+    let latest: string | undefined;
+    for (let page = 0; ; page += 1) {
+      if (page === MAX_PAGES) return null;
+      const times = await pastTimes(latest ?? new Date(now - span).toISOString());
+      latest = times.at(-1) ?? latest;
+      if (times.length < PAGE) break;
+    }
+    if (latest) return latest;
+  }
+  return null;
+}
