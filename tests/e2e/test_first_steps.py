@@ -30,6 +30,7 @@ CRONTAB = """\
 0 0 29 2 * curl -fsS {url}
 15 4 * * * /opt/backup.sh
 61 4 * * * /opt/never.sh
+0 5 * * * curl -d '{{{{ .Values.days }}}}' https://shop.example.com/expire
 """
 
 
@@ -186,12 +187,16 @@ def test_importing_a_crontab_ends_with_a_delivered_alert(visit, node, receiver, 
     text.fill(CRONTAB.format(url=receiver.url("/purge")))
     page.get_by_role("button", name="Preview").click()
     entries = page.get_by_role("list", name="Entries").get_by_role("listitem")
-    expect(entries).to_contain_text(["Left outline 3", "Jobpurge", "Monitorbackup"])
-    expect(entries.last).not_to_contain_text("tocsin exec")
+    expect(entries).to_contain_text(
+        ["Left outline 3", "Jobpurge", "Monitorbackup", "paused because"]
+    )
+    expect(entries.nth(2)).not_to_contain_text("tocsin exec")
     assert node.get("/monitors")["items"] == []
     assert page.evaluate(CUT_OFF) == []
-    page.get_by_role("button", name="Apply 2 changes").click()
+    assert look.violations() == []
+    page.get_by_role("button", name="Apply 3 changes").click()
     expect(page.get_by_text("Disable 1 job in your old scheduler")).to_be_visible()
+    expect(page.get_by_text("Imported as paused: expire.")).to_be_visible()
     snippet = page.get_by_role("region", name="For crontab")
     expect(snippet).to_contain_text(node.get("/monitors/backup")["ping_url"])
     assert node.get("/jobs/purge")["schedule"]["timezone"] == "Europe/Berlin"

@@ -61,14 +61,13 @@ function MonitorForm({ editor, title }: { editor: MonitorEditor; title?: string 
         <NameInput editor={editor} renames withAsterisk placeholder="nightly-backup" />
       </Section>
       <Section title="Schedule" plain>
-        <p>
+        <p style={{ display: "flex", flexWrap: "wrap", alignItems: "center", gap: "4px 8px" }}>
           {form.scheduled
             ? "When the job runs, in its machine's time zone."
             : "Only failures and runs that take too long raise an alert."}
           <Button
             variant="default"
             size="compact-xs"
-            ml={6}
             onClick={() => set({ scheduled: !form.scheduled })}
           >
             {form.scheduled ? "Use no schedule" : "Use a schedule"}

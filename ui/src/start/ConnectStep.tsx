@@ -13,10 +13,18 @@ import { useProgress } from "./starts";
 
 const MAX_NAMED = 10;
 
+function listOf(names: readonly string[]): string {
+  const listed = names.slice(0, MAX_NAMED).join(", ");
+  return names.length > MAX_NAMED
+    ? `${listed} and ${count(names.length - MAX_NAMED, "other")}`
+    : listed;
+}
+
 /** What to change outside Tocsin: add pings to monitored jobs, and disable imported ones. */
 export function ConnectStep() {
   const { created, continueTo } = useProgress();
-  const { jobs = [], monitors = [] } = created;
+  const { jobs = [], paused = [], monitors = [] } = created;
+  const active = jobs.filter((name) => !paused.includes(name));
   const [selected, setSelected] = useState(monitors[0]);
   if (jobs.length + monitors.length === 0) return <Navigate to=".." relative="path" replace />;
   return (
@@ -25,15 +33,22 @@ export function ConnectStep() {
       intro={
         monitors.length
           ? "A job reports each run with a ping. Until it does, its monitor alerts at the next scheduled time."
-          : "One change remains in your old scheduler."
+          : "Finish the move in your old scheduler."
       }
     >
-      {jobs.length > 0 && (
+      {active.length > 0 && (
         <div className="note warn">
           <div className="wrap">
-            <strong>Disable {count(jobs.length, "job")} in your old scheduler,</strong> or both will
-            make the calls: {jobs.slice(0, MAX_NAMED).join(", ")}
-            {jobs.length > MAX_NAMED && ` and ${count(jobs.length - MAX_NAMED, "other")}`}.
+            <strong>Disable {count(active.length, "job")} in your old scheduler,</strong> or both
+            will make the calls: {listOf(active)}.
+          </div>
+        </div>
+      )}
+      {paused.length > 0 && (
+        <div className="note">
+          <div className="wrap">
+            <strong>Imported as paused: {listOf(paused)}.</strong> Check and resume each before you
+            disable its original.
           </div>
         </div>
       )}

@@ -190,7 +190,11 @@ function Preview({
   const onApplied = (steps: readonly StepOut[]) => {
     const saved = (kind: string) =>
       steps.filter((step) => step.kind === kind && !step.error).map((step) => step.name);
-    const created = { jobs: saved("job"), monitors: saved("monitor") };
+    const jobs = saved("job");
+    const paused = (converted.resources.jobs ?? [])
+      .filter((job) => job.status === "paused" && jobs.includes(job.name as string))
+      .map((job) => job.name as string);
+    const created = { jobs, paused, monitors: saved("monitor") };
     // Errors stay on the page until the user has read them.
     if (!steps.some((step) => step.error)) continueTo("connect", created);
     else if (created.jobs.length + created.monitors.length > 0) setPartial(created);

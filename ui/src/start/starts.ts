@@ -24,6 +24,8 @@ export type StartName = keyof typeof STARTS;
 /** The names of what the first step has created. */
 export interface Created {
   jobs?: string[];
+  /** Those of `jobs` that were imported as paused. */
+  paused?: string[];
   monitors?: string[];
   source?: string;
 }
