@@ -17,6 +17,7 @@ from bench import (
     create,
     dependencies,
     fairness,
+    features,
     growth,
     heavy,
     history,
@@ -46,6 +47,8 @@ from bench.report import Figure, machine, table
 WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "burst": (burst.run, "10,000 one-shot jobs due at one instant"),
     "kinds": (kinds.run, "the burst with secrets, placeholders, headers or long answers alone"),
+    "features": (features.run, "1,500 runs a second with overlap, pools, parents or failures"),
+    "pg-features": (partial(features.run, postgres=True), "the same on PostgreSQL"),
     "lateness": (lateness.run, "1,000 jobs every second for 20 s, a millisecond apart"),
     "create": (create.singles, "single POSTs, 32 at once"),
     "batch": (create.batches, "batches of 1,000 jobs"),

@@ -93,6 +93,9 @@ def fire_time(execution_id: str) -> int | None:
     return None if execution_id == "-" else int(execution_id[:8] + execution_id[9:13], 16)
 
 
+FAILING_PATH = "/broken/"
+"""The paths that respond 500."""
+
 CLOSING = "/closing"
 """A path after whose answer the connection is closed."""
 
@@ -155,6 +158,7 @@ http {{
         listen 127.0.0.1:{port} backlog=4096;
         add_header X-Request-Id $http_x_request_id;
         location / {{ return 200 "ok"; }}
+        location {FAILING_PATH} {{ return 500 "broken"; }}
         location {LONG_PATH} {{
             default_type application/json;
             # In two halves: a parameter of nginx is shorter than 4 KiB.

@@ -1,0 +1,114 @@
+"""What overlap policies, pools, parents and failures cost under a steady load."""
+
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from typing import Any
+
+from tests.support.process import now_ms, rfc3339
+
+from bench import pairs
+from bench.context import AnyReceiver, Bench
+from bench.jobs import Steady, target
+from bench.nginx import FAILING_PATH
+from bench.nodes import Cluster, sleep_until
+from bench.report import Figure, Figures, percentile
+
+RATE = 1_500
+POOLS = 10
+WARM_UP = 10
+"""Seconds until each job has run once, and those that fail are down."""
+
+Definition = dict[str, Any]
+
+
+@dataclass(frozen=True, slots=True)
+class Kind:
+    """A change to the definition of each job, by its number."""
+
+    change: Callable[[int, Definition], Definition]
+    limit: float | None = None
+    """The most that a run should cost, as a multiple of a plain one."""
+
+
+def _child(number: int, job: Definition) -> Definition:
+    if number % 2 == 0:
+        return job
+    return {"name": job["name"], "target": job["target"], "after": [f"job-{number - 1}"]}
+
+
+def _down(one_in: int) -> Callable[[int, Definition], Definition]:
+    def change(number: int, job: Definition) -> Definition:
+        if number % one_in:
+            return job
+        origin = "/".join(job["target"]["url"].split("/")[:3])
+        return job | {"target": job["target"] | {"url": f"{origin}{FAILING_PATH}{number}"}}
+
+    return change
+
+
+KINDS = {
+    "plain": Kind(lambda _, job: job),
+    "overlap: skip": Kind(lambda _, job: job | {"overlap": "skip"}, 1.5),
+    "in a pool": Kind(lambda number, job: job | {"pool": f"pool-{number % POOLS}"}, 1.5),
+    "half are children": Kind(_child, 1.5),
+    "2 % of jobs down": Kind(_down(50), 1.2),
+    "half down": Kind(_down(2)),
+}
+
+
+def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
+    """Measure CPU per run, database included, and the start delay, kind after kind."""
+    rate, seconds = bench.rate or RATE, 10 if bench.quick else 20
+    figures = Figures(f"{rate:,} runs a second" + ", PostgreSQL" * postgres)
+    for number in range(bench.runs):
+        costs: dict[str, float] = {}
+        for name, kind in KINDS.items():
+            bench.say(f"features {number + 1}/{bench.runs}: {name}")
+            with bench.receiver() as receiver, bench.cluster(postgres=postgres) as cluster:
+                load = create(cluster, receiver, kind, rate, seconds)
+                costs[name], delay = measure(cluster, receiver, load)
+            against = "" if name == "plain" else "plain"
+            figures.add(
+                f"{name}: CPU per run",
+                "µs",
+                costs[name],
+                baseline_name=against + (f", limit {kind.limit}" if kind.limit else ""),
+                baseline=costs.get(against),
+            )
+            figures.add(f"{name}: start delay p99", "ms", delay)
+    return figures.all()
+
+
+def create(cluster: Cluster, receiver: AnyReceiver, kind: Kind, rate: int, seconds: int) -> Steady:
+    """Create the jobs of a kind, and return their load."""
+    for number in range(POOLS):
+        pool = cluster.first.client.put(f"/api/v1/pools/pool-{number}", json={"concurrency": 100})
+        pool.raise_for_status()
+    load = Steady(rate=rate, start=now_ms(), seconds=seconds)
+    jobs = [
+        {
+            "name": f"job-{number}",
+            "schedule": {"every": f"{load.period}s", "anchor": rfc3339(load.due(number))},
+            "target": target(receiver.url(""), number),
+        }
+        for number in range(load.recurring_jobs)
+    ]
+    changed = [kind.change(number, job) for number, job in enumerate(jobs)]
+    cluster.create(sorted(changed, key=lambda job: "after" in job))
+    return Steady(rate=rate, start=now_ms() + 1_000 * WARM_UP, seconds=seconds)
+
+
+def measure(cluster: Cluster, receiver: AnyReceiver, load: Steady) -> tuple[float, float]:
+    """Return the microseconds of CPU per run, and the p99 of the first attempts' delay."""
+    sleep_until(load.start)
+    (cpu,) = pairs.cpu_during([cluster], lambda: sleep_until(load.end))
+    time.sleep(3)
+    delays = [
+        arrival.at_ns / 1e6 - arrival.fire_ms
+        for arrival in receiver.arrivals()
+        if arrival.attempt == 1 and load.start <= arrival.fire_ms < load.end
+    ]
+    if len(delays) != load.calls:
+        raise RuntimeError(f"{len(delays):,} of {load.calls:,} runs have started")
+    return 1e6 * cpu / load.calls, percentile(delays, 0.99)
