@@ -14,6 +14,7 @@ from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer, ClaimOutcome
 from tocsin.engine.loop import LoopBackoff
+from tocsin.engine.pace import MIN_STORE_STEP
 from tocsin.store.port import ClaimResult
 
 BATCH = 1_000
@@ -30,9 +31,6 @@ EXACT_WINDOW: Millis = 1_000
 LEAD_TIME: Millis = 100
 """How long before its instant a claim should begin, so that the call leaves on time."""
 
-MIN_CLAIM_INTERVAL = 0.002
-"""Minimum seconds between claims, to coalesce hints."""
-
 
 class ClaimLoop:
     """Base class for loops that claim executions when due, when woken, and at a poll interval."""
@@ -42,6 +40,7 @@ class ClaimLoop:
     def __init__(self, *, claimer: Claimer, poll: Millis) -> None:
         self._claimer = claimer
         self._capacity = claimer.dispatcher.capacity
+        self._pace = claimer.dispatcher.pace
         self._lease = claimer.lease
         self._clock = claimer.clock
         self._poll = poll
@@ -124,8 +123,9 @@ class ClaimLoop:
         """Claim executions repeatedly until ``stop`` is called."""
         while not self._stopping:
             self._wake.clear()
+            now = self._clock.now()
             try:
-                poll_at = await self.step(self._clock.now())
+                poll_at = await self.step(now)
             except LeaseRevoked as error:
                 self.on_revoked(error.incarnation)
                 await asyncio.sleep(self._poll / 1_000)
@@ -134,7 +134,9 @@ class ClaimLoop:
                 await asyncio.sleep(self._backoff.record_failure(error))
                 continue
             self._backoff.record_success()
-            gathered_at = self._clock.monotonic() + MIN_CLAIM_INTERVAL
+            # Hints are gathered for a step, unless a backlog remains.
+            step = (self._pace.store_step if poll_at > now else MIN_STORE_STEP) / 1_000
+            gathered_at = self._clock.monotonic() + step
             self._schedule_poll(poll_at)
             await self._wake.wait()
             if self._timer is not None:
@@ -142,7 +144,7 @@ class ClaimLoop:
                 self._timer = None
             self._next_claim_at = float("inf")
             if (rest := gathered_at - self._clock.monotonic()) > 0:
-                await asyncio.sleep(min(rest, MIN_CLAIM_INTERVAL))
+                await asyncio.sleep(min(rest, step))
 
     def _schedule_poll(self, poll_at: Millis) -> None:
         """Schedule the next poll, at most one interval away in case the clock was set back."""

@@ -228,6 +228,7 @@ class Engine:
         )
         self.recorder.forget = self.dispatcher.drop_claims
         self.recorder.prefers_small_batches = self.fire_exact.expects_claims
+        self.recorder.store_step = lambda: self.dispatcher.pace.store_step
         claimer.on_unconfirmed = self.dispatcher.on_stray = self.reconciler.wake
         for revocable in (self.recorder, self.fire, self.fire_exact, self.reconciler):
             revocable.on_revoked = self._on_revoked

@@ -410,7 +410,7 @@ def test_a_due_call_starts_between_responses_that_keep_the_timer_waiting() -> No
         bench.clock.pass_by(9)
         bench.caller.succeed(first.execution.id)
         assert lone.execution.id not in bench.caller.ids
-        bench.clock.pass_by(1 + OVERDUE)
+        bench.clock.pass_by(2 + OVERDUE)
         bench.caller.succeed(second.execution.id)
         if not Bench.express:
             await turns()

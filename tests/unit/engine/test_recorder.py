@@ -18,9 +18,8 @@ from tocsin.domain.executions.model import Execution, State
 from tocsin.engine.lease import Lease
 from tocsin.engine.recorder import (
     BATCH,
-    EXTRA_LINGER,
+    BUSY_LINGER,
     LINGER,
-    MAX_EXTRA_LINGERS,
     SMALL_BATCH,
     Recorder,
 )
@@ -139,7 +138,7 @@ def test_a_lone_result_is_stored_promptly_and_a_steady_stream_is_batched() -> No
             await asyncio.sleep(0.001)
         await desk.recorder.flush()
         first, *others = desk.store.batches
-        assert first == pytest.approx((LINGER + MAX_EXTRA_LINGERS * EXTRA_LINGER) * 1_000, abs=3)
+        assert first == pytest.approx((LINGER + 5 * BUSY_LINGER) * 1_000, abs=3)
         assert 90 <= others[0] <= 100
         running.cancel()
 

@@ -3,7 +3,8 @@
 import asyncio
 
 from tests.support.virtual_loop import VirtualLoop
-from tocsin.engine.wakeup_timer import BUSY_WAKES, WakeupTimer
+from tocsin.engine.pace import Pace
+from tocsin.engine.wakeup_timer import WakeupTimer
 
 
 def lateness(instants: list[int]) -> list[int]:
@@ -15,9 +16,11 @@ def lateness(instants: list[int]) -> list[int]:
             now = round(1_000 * (loop.time() - began))
             while left and left[0] <= now:
                 late.append(now - left.pop(0))
+                pace.count(1)
             waker.set(left[0] if left else None, now)
 
-        waker = WakeupTimer(wake)
+        pace = Pace(lambda: loop.time() - began)
+        waker = WakeupTimer(wake, pace)
         wake()
         await asyncio.sleep(60)
         return late
@@ -26,11 +29,11 @@ def lateness(instants: list[int]) -> list[int]:
 
 
 def test_instants_share_a_wake_only_while_hundreds_come_in_a_second() -> None:
-    late = lateness([*range(1_000, 2_000), 3_000, 3_001, 3_002])
-    assert late[:BUSY_WAKES] == [0] * BUSY_WAKES
-    assert late[BUSY_WAKES:-3] == [1, 0] * 485
+    late = lateness([*range(1_000, 4_000), 6_000, 6_001, 6_002])
+    assert set(late[:2_000]) == {0}
+    assert set(late[2_000:-3]) == {0, 1}
     assert late[-3:] == [0, 0, 0]
 
 
 def test_instants_that_are_two_milliseconds_apart_are_never_late() -> None:
-    assert lateness(list(range(1_000, 2_000, 2))) == [0] * 500
+    assert lateness(list(range(1_000, 5_000, 2))) == [0] * 2_000

@@ -1,0 +1,52 @@
+"""The size of the engine's steps, which grows with its load.
+
+A wakeup or a commit costs as much as many runs, so a busy node does more in each. A quiet node
+waits for nothing.
+"""
+
+from collections.abc import Callable
+
+from tocsin.domain.instant import Millis
+
+QUIET = 200
+"""Up to this many runs a second, steps are as short as possible."""
+
+MIN_STORE_STEP: Millis = 2
+MAX_STEP: Millis = 25
+
+
+class Pace:
+    """Measures the sustained load, and derives from it how long work is gathered."""
+
+    def __init__(self, monotonic: Callable[[], float]) -> None:
+        self._monotonic = monotonic
+        self._second = 0
+        self._counts = [0, 0, 0]
+        """The runs claimed in the last two whole seconds, and in the present one."""
+
+    def count(self, runs: int) -> None:
+        """Add runs that the node has claimed."""
+        self._advance()
+        self._counts[-1] += runs
+
+    @property
+    def load(self) -> int:
+        """Runs per second. It is the lower count of two seconds, so that a burst does not count."""
+        self._advance()
+        return min(self._counts[:2])
+
+    @property
+    def dispatch_step(self) -> Millis:
+        """The least time between two wakeups that start calls."""
+        return min(MAX_STEP, 1 + self.load // (3 * QUIET))
+
+    @property
+    def store_step(self) -> Millis:
+        """The least time between two claims, and between two commits of urgent results."""
+        return min(MAX_STEP, MIN_STORE_STEP + max(0, self.load - QUIET) // 50)
+
+    def _advance(self) -> None:
+        second = int(self._monotonic())
+        if passed := min(second - self._second, len(self._counts)):
+            self._counts = [*self._counts[passed:], *[0] * passed]
+            self._second = second
