@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
+from msgspec import structs
 
 from tests.support.build import NOW, job
 from tests.support.scale import examples
@@ -22,6 +23,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     first_timer,
     plan_fires,
 )
+from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.executions.model import Execution, Reason, State, execution_id
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job, Misfire, MisfirePolicy, Overlap
@@ -391,15 +393,17 @@ def test_capacity_changes_only_who_claims_a_fire(outage: Outage, room: int) -> N
     st.sampled_from([0, 1, 1_000]),
     st.integers(0, 2),
     st.builds(LiveCounts, running=st.integers(0, 1), queued=st.integers(0, 1)),
+    st.sampled_from([(), (Parent(name="load"),)]),
 )
-@examples(200)
+@examples(400)
 def test_the_fast_path_gives_the_same_plan(
-    outage: Outage, late: Millis, ahead: Millis, room: int, live: LiveCounts
+    outage: Outage, late: Millis, ahead: Millis, room: int, live: LiveCounts, after: tuple
 ) -> None:
+    of = structs.replace(outage.job, spec=structs.replace(outage.job.spec, after=after))
     now = outage.timer.due_at + late
     around = ClaimWindow(now=now, until=now + ahead, owner="inc-a", capacity=room)
-    plan = _plan_single_fire(outage.job, outage.timer, around)
-    assert plan is None or plan == _plan_all_due_fires(outage.job, outage.timer, live, around)
+    plan = _plan_single_fire(of, outage.timer, live, around)
+    assert plan is None or plan == _plan_all_due_fires(of, outage.timer, live, around)
 
 
 @pytest.mark.parametrize(
@@ -413,4 +417,4 @@ def test_a_punctual_fire_takes_the_fast_path(kind: ScheduleKind, late: Millis) -
     around = ClaimWindow(
         now=timer.due_at + late, until=timer.due_at + 4_999, owner="inc-a", capacity=1
     )
-    assert _plan_single_fire(of, timer, around) is not None
+    assert _plan_single_fire(of, timer, LiveCounts(), around) is not None

@@ -171,17 +171,21 @@ def plan_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) ->
 
     The misfire policy is applied to overdue fire times first, then the overlap policy to the rest.
     """
-    plan = _plan_single_fire(job, timer, window)
+    plan = _plan_single_fire(job, timer, live, window)
     return _plan_all_due_fires(job, timer, live, window) if plan is None else plan
 
 
-def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan | None:
-    """Plan a single on-time fire of a job that allows overlap; return ``None`` in other cases.
+def _plan_single_fire(
+    job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow
+) -> FirePlan | None:
+    """Plan a single on-time fire that overlaps with nothing; return ``None`` in other cases.
 
     This fast path handles nearly every fire, three times as fast as ``_plan_all_due_fires``.
     """
     spec, due = job.spec, timer.due_at
-    if spec.overlap is not _ALLOW or spec.after or due > window.until or window.capacity <= 0:
+    if due > window.until or live.planned:
+        return None
+    if spec.overlap is not _ALLOW and (live.running or live.queued):
         return None
     grace = spec.misfire.grace
     if window.now - due > max(0, MIN_GRACE if grace is None else grace):
@@ -197,6 +201,7 @@ def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan |
         if next_due <= window.until:
             return None
         following = Timer(job_id=job_id, fire_at=next_fire, due_at=next_due, lane=lane, exact=exact)
+    is_claimed = window.capacity > 0 and not spec.after
     execution = Execution(
         id=execution_id(job_id, fire_at),
         job_id=job_id,
@@ -206,18 +211,18 @@ def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan |
         trigger=_SCHEDULE,
         fire_time=fire_at,
         due=due,
-        state=_CLAIMED,
+        state=_CLAIMED if is_claimed else _PENDING,
         available_at=due,
         lane=lane,
         exact=exact,
-        owner=window.owner,
+        owner=window.owner if is_claimed else None,
         context=None if schedule.days is None else with_nominal_time(None, schedule, fire_at),
     )
     return FirePlan(
         job_id=job_id,
         job_version=job.version,
         fire_at=fire_at,
-        executions=(execution,),
+        executions=(await_parents(execution, window.now) if spec.after else execution,),
         replaces=False,
         next=following,
     )
@@ -227,6 +232,7 @@ def _plan_single_fire(job: Job, timer: Timer, window: ClaimWindow) -> FirePlan |
 _ALLOW = Overlap.ALLOW
 _SCHEDULE = TriggerKind.SCHEDULE
 _CLAIMED = State.CLAIMED
+_PENDING = State.PENDING
 
 
 def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
