@@ -5,6 +5,7 @@ from enum import Enum, auto
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need, ParentWait
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
@@ -74,6 +75,18 @@ def run_after(child: Job, key: PeriodKey, origin: str, now: Millis) -> Execution
         context=update_context(None, trigger_id=key.trigger_id, origin=origin),
     )
     return await_parents(execution, now)
+
+
+def list_likely_needs(
+    reader: PeriodReader, run: Execution, job: Job
+) -> list[tuple[str, PeriodKey]]:
+    """Return the ids of parents, and the periods of theirs that ``decide`` will probably read."""
+    if run.parent_wait and run.parent_wait.needs:
+        needs = (need for need in run.parent_wait.needs if need.kind is SubjectKind.JOB)
+        return [(need.id, PeriodKey(need.period, need.trigger_id)) for need in needs if need.period]
+    key = PeriodKey(run.logical_time, find_trigger_id(run))
+    parents = reader.list_parents(job)
+    return [(parent.id, key) for parent in parents if parent.kind is SubjectKind.JOB]
 
 
 def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:

@@ -92,7 +92,7 @@ class ClaimTransaction:
         # Pending writes.
         self._taken: dict[str, Claim] = {}
         self._planned: list[tuple[FirePlan, Job, Timer, Millis]] = []
-        self._waiters: list[tuple[Execution, str]] = []
+        self._waiters: list[Claim] = []
         self._inherited_places: dict[str, QueuePlace] = {}
         self._broken_timers: list[str] = []
         self._broken_executions: list[str] = []
@@ -143,10 +143,15 @@ class ClaimTransaction:
     def _admit_pool_waiters(self) -> PoolAdmission:
         """Queue due executions in their pools, then claim as many as the pools' limits allow."""
         request = self._request
-        add_to_pool_queues(self._conn, self._waiters, request.now, self._inherited_places)
         admission = PoolAdmission(self._conn, self._statements, self._cache, request)
+        limit = max(0, self._left[True])
+        # A replaced job's execution may have been cancelled, or have inherited a place.
+        waiters = [waiter for waiter in self._waiters if waiter.job.id in self._replaced_jobs]
+        others = [waiter for waiter in self._waiters if waiter.job.id not in self._replaced_jobs]
+        waiters += admission.admit_arrivals(others, limit)
+        add_to_pool_queues(self._conn, waiters, request.now, self._inherited_places)
         if request.exact_limit > 0:
-            admission.admit(max(0, self._left[True]))
+            admission.admit(limit - len(admission.claims))
         self._claims += admission.claims
         self._closed += admission.cancelled
         if self._waiters and self._more:
@@ -159,7 +164,7 @@ class ClaimTransaction:
         """Return the ids of jobs that will still run, now or later, despite skipped fire times."""
         jobs = filter(None, (self._jobs.get(execution.job_id) for execution in ended))
         later = {job.id for job in jobs if job.spec.misfire.policy is not MisfirePolicy.SKIP}
-        later.update(execution.job_id for execution, _ in self._waiters)
+        later.update(waiter.job.id for waiter in self._waiters)
         return later | {claim.execution.job_id for claim in self._claims}
 
     # --- reading
@@ -284,7 +289,7 @@ class ClaimTransaction:
                 live, running=live.running + 1, queued=live.queued - 1, triggered=triggered
             )
         if pool is not None:
-            self._waiters.append((execution, pool))
+            self._waiters.append(Claim(execution=execution, job=job))
             return True
         self._left[execution.exact] -= 1
         taken = replace(
@@ -420,7 +425,7 @@ class ClaimTransaction:
                 elif row.queued:
                     self._queued.setdefault(row.job_id, row)
                 elif job.spec.pool is not None:
-                    self._waiters.append((row, job.spec.pool))
+                    self._waiters.append(Claim(execution=row, job=job))
                 else:
                     self._more = True
             if plan.next is None:

@@ -21,6 +21,7 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.domain.schedule.previous_time import newest_at_or_before
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
@@ -34,27 +35,26 @@ from tocsin.store.sql.monitors.tables import monitors, watches
 link = job_parents.c
 
 # Prebuilt: building these statements takes longer than running them.
-_IDS: Any = bindparam("ids", expanding=True)
-_LINKS = select(job_parents).where(link.job_id.in_(_IDS)).order_by(link.job_id, link.position)
-_UNLINK = delete(job_parents).where(link.job_id.in_(_IDS))
+_LINKS = select(job_parents).where(in_ids(link.job_id)).order_by(link.job_id, link.position)
+_UNLINK = delete(job_parents).where(in_ids(link.job_id))
 _CHILDREN = (
     select(link.job_id)
     .where(link.parent_id == bindparam("of"))
     .order_by(link.job_id)
     .limit(bindparam("limit"))
 )
-_LINKS_TO = select(job_parents).where(link.parent_id.in_(_IDS))
+_LINKS_TO = select(job_parents).where(in_ids(link.parent_id))
 _UNSCHEDULED_LINKS_TO = _LINKS_TO.where(
     link.position == 0,
     select(jobs.c.kind).where(jobs.c.id == link.job_id).scalar_subquery() == OnDemand.name,
 )
 _STALE = select(link.job_id).where(text(STALE)).order_by(link.stale_since).limit(bindparam("limit"))
 _UPDATE_CHILDREN = update(job_parents).where(link.parent_id == bindparam("of"))
-_MARK_FRESH = update(job_parents).where(link.job_id.in_(_IDS), text(STALE)).values(stale_since=None)
+_MARK_FRESH = update(job_parents).where(in_ids(link.job_id), text(STALE)).values(stale_since=None)
 _MONITORS = (
     select(monitors, watches.c.reports, watches.c.data)
     .join_from(monitors, watches, watches.c.monitor_id == monitors.c.id)
-    .where(monitors.c.id.in_(_IDS))
+    .where(in_ids(monitors.c.id))
 )
 _ID_BY_NAME = {
     kind: select(table.c.id).where(

@@ -19,7 +19,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     queue_on_overlap,
 )
 from tocsin.domain.dependencies.model import Need, ParentWait
-from tocsin.domain.dependencies.waits import Decision, Outcome, decide
+from tocsin.domain.dependencies.waits import Decision, Outcome, decide, list_likely_needs
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.run_context import context_to_text, update_context
 from tocsin.domain.instant import SECOND, Millis
@@ -27,6 +27,7 @@ from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.sql.alerts.signals import add_signals
 from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks
@@ -45,27 +46,26 @@ MAX_CAUSES = 50
 wait = parent_waits.c
 
 # Prebuilt: building these statements takes longer than running them.
-_IDS: Any = bindparam("ids", expanding=True)
-_IS_WAITING = executions.c.id.in_(_IDS), text(AWAITS_PARENTS)
+_IS_WAITING = in_ids(executions.c.id), text(AWAITS_PARENTS)
 _TRY_LOCK = select(executions).where(*_IS_WAITING).with_for_update(skip_locked=True)
 _WAITING = select(executions.c.id).where(*_IS_WAITING)
-_TRY_LOCK_JOBS = select(jobs.c.id).where(jobs.c.id.in_(_IDS)).with_for_update(skip_locked=True)
+_TRY_LOCK_JOBS = select(jobs.c.id).where(in_ids(jobs.c.id)).with_for_update(skip_locked=True)
 _UPDATE = update(executions).where(executions.c.id == bindparam("key"))
-_OF_RUNS = wait.execution_id.in_(_IDS)
+_OF_RUNS = in_ids(wait.execution_id)
 _DELETE = delete(parent_waits).where(_OF_RUNS)
 _POSTPONE = update(parent_waits).where(_OF_RUNS).values(check_at=bindparam("at"))
 _REPORTED = select(wait.execution_id, wait.parent_id).where(_OF_RUNS, wait.report_from.is_(None))
 _RUNS = select(wait.execution_id)
 _DUE = _RUNS.where(wait.check_at <= bindparam("now"))
 _FIRST_DUE = _DUE.order_by(wait.check_at).limit(bindparam("limit"))
-_DUE_OF_JOBS = _DUE.where(wait.job_id.in_(_IDS))
-_OF_JOBS = _RUNS.where(wait.job_id.in_(_IDS))
-_OF_PARENTS = _RUNS.where(wait.parent_id.in_(_IDS))
-_WOKEN = _RUNS.where(
-    wait.parent_id == bindparam("of"),
+_DUE_OF_JOBS = _DUE.where(in_ids(wait.job_id))
+_OF_JOBS = _RUNS.where(in_ids(wait.job_id))
+_OF_PARENTS = _RUNS.where(in_ids(wait.parent_id))
+_WOKEN = select(wait.execution_id, wait.parent_id, wait.period).where(
+    in_ids(wait.parent_id),
     or_(wait.period.between(bindparam("first"), bindparam("last")), wait.period.is_(None)),
 )
-_AWAITED = select(wait.parent_id).where(wait.job_id.in_(_IDS)).distinct().order_by(wait.parent_id)
+_AWAITED = select(wait.parent_id).where(in_ids(wait.job_id)).distinct().order_by(wait.parent_id)
 
 
 def list_due_waits(conn: Connection, now: Millis, limit: int) -> Sequence[str]:
@@ -86,8 +86,13 @@ def find_affected_waits(
 ) -> set[str]:
     """Return the executions that wait for changed periods, belong to jobs, or wait for parents."""
     found = _find(conn, _OF_JOBS, job_ids) | _find(conn, _OF_PARENTS, parent_ids)
-    for parent_id, (first, last) in changed.items():
-        found.update(conn.scalars(_WOKEN, {"of": parent_id, "first": first, "last": last}))
+    for part in sorted_chunks(changed):
+        firsts, lasts = zip(*(changed[parent_id] for parent_id in part), strict=True)
+        rows = conn.execute(_WOKEN, {"ids": part, "first": min(firsts), "last": max(lasts)})
+        for run_id, parent_id, period in rows:
+            first, last = changed[parent_id]
+            if period is None or first <= period <= last:
+                found.add(run_id)
     return found
 
 
@@ -186,6 +191,12 @@ class WaitResolver:
         definitions = self._links.load_jobs(run.job_id for run in runs)
         reader = read_periods_in(self._tx, now)
         reader.preload_parents(definitions)
+        known = (run for run in runs if run.job_id in definitions)
+        reader.preload_periods(
+            period
+            for run in known
+            for period in list_likely_needs(reader, run, definitions[run.job_id])
+        )
         decisions = {}
         for run in runs:
             if (job := definitions.get(run.job_id)) is None:  # Unreadable: report it as missed.

@@ -22,6 +22,7 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.state import Cause
 from tocsin.store.port import (
     AdmissionCheck,
+    Claim,
     ExecutionStore,
     IdempotentRequest,
 )
@@ -204,7 +205,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
         if stored.state.final:
             record_outcomes(tx, [stored])
         elif place and job.spec.pool and not stored.queued and stored.due <= now:
-            add_to_pool_queues(conn, [(stored, job.spec.pool)], now, {job_id: place})
+            add_to_pool_queues(conn, [Claim(execution=stored, job=job)], now, {job_id: place})
             stored = replace(stored, available_at=None)
         if stored.awaits_parents:
             note_waiting_run(tx, stored, now)

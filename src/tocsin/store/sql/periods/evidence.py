@@ -20,7 +20,6 @@ from tocsin.store.sql.jobs.tables import timers
 from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.periods.runs import (
     WINDOWS_READ,
-    load_runs,
     load_scheduled_runs,
     load_skipped_ranges,
     load_windows,
@@ -41,10 +40,16 @@ def load_first_unplanned(conn: Connection, job_id: str) -> Millis | None:
 
 
 def load_periods(
-    conn: Connection, job: Job, keys: Collection[PeriodKey], *, for_children: bool, now: Millis
+    conn: Connection,
+    job: Job,
+    keys: Collection[PeriodKey],
+    runs: Sequence[Execution],
+    *,
+    for_children: bool,
+    now: Millis,
 ) -> dict[PeriodKey, Period]:
-    """Implement ``PeriodReader.load_periods``."""
-    groups = group_by_period(job.spec, load_runs(conn, job.id, keys))
+    """Implement ``PeriodReader.load_periods``, given the result of ``load_runs``."""
+    groups = group_by_period(job.spec, runs)
     if for_children:
         groups = _merge_accepted_variants(job, groups)
     evidence = {key: Evidence(runs=groups.get(key, ())) for key in keys}

@@ -1,5 +1,6 @@
 """The SQL implementation of ``PeriodReader``."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Sequence
 from functools import cached_property
 
@@ -10,7 +11,7 @@ from tocsin.domain.dependencies.model import Need
 from tocsin.domain.dependencies.pairing import LinkedParent
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
@@ -34,6 +35,7 @@ from tocsin.store.sql.periods.runs import (
     load_newest_runs,
     load_newest_successes,
     load_runs,
+    load_runs_of_jobs,
 )
 from tocsin.store.sql.sources.rows import SourceLookup
 
@@ -56,6 +58,8 @@ class SqlPeriodReader(PeriodReader):
         self._links = ParentLinks(conn, statements, cache)
         self._sources = SourceLookup(conn)
         self._periods: dict[tuple[str, bool], dict[PeriodKey, Period]] = {}
+        self._runs: dict[str, tuple[Collection[PeriodKey], Sequence[Execution]]] = {}
+        """Preloaded periods and their runs, by job id."""
         self._parents: dict[str, Sequence[LinkedParent]] = {}
         self._children: dict[tuple[str, int], Sequence[Job]] = {}
         self._results: dict[tuple[str, Need], bool] = {}
@@ -67,7 +71,12 @@ class SqlPeriodReader(PeriodReader):
     ) -> dict[PeriodKey, Period]:
         known = self._periods.setdefault((job.id, for_children), {})
         if missing := [key for key in keys if key not in known]:
-            known |= load_periods(self._conn, job, missing, for_children=for_children, now=self.now)
+            preloaded, runs = self._runs.get(job.id, ((), ()))
+            if not all(key in preloaded for key in missing):
+                runs = load_runs(self._conn, job.id, missing)
+            known |= load_periods(
+                self._conn, job, missing, runs, for_children=for_children, now=self.now
+            )
         return {key: known[key] for key in keys}
 
     @override
@@ -114,6 +123,15 @@ class SqlPeriodReader(PeriodReader):
         """Load the parents of many jobs at once."""
         ids = set(job_ids) - self._parents.keys()
         self._parents |= {**dict.fromkeys(ids, ()), **self._links.load(ids)}
+
+    def preload_periods(self, periods: Iterable[tuple[str, PeriodKey]]) -> None:
+        """Load the runs of many jobs' periods at once. Old periods are left until they are read."""
+        keys = defaultdict(set)
+        for job_id, key in periods:
+            if key.time > self.now - DAY:
+                keys[job_id].add(key)
+        for job_id, runs in load_runs_of_jobs(self._conn, keys).items():
+            self._runs[job_id] = keys[job_id], runs
 
     @override
     def list_parents(self, job: Job) -> Sequence[LinkedParent]:

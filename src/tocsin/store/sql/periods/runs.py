@@ -4,7 +4,7 @@ A period's first run is found by its id, and the others in the index of reruns. 
 on the number of periods, and not on their age.
 """
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from sqlalchemy import (
@@ -24,7 +24,7 @@ from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import CHUNK, min_id_at_time
+from tocsin.store.sql.common.ids import CHUNK, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.planner_hints import Likely
 from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, executions
@@ -43,15 +43,22 @@ _LIGHT: dict[str, Any] = {
     "attempts": case((~_SUCCEEDED, _run.attempts)).label("attempts"),
 }
 # Prebuilt: building these statements takes longer than running them.
-_OF_JOB = select(*(_LIGHT.get(column.name, column) for column in executions.columns)).where(
-    _run.job_id == bindparam("of")
-)
+_RUNS = select(*(_LIGHT.get(column.name, column) for column in executions.columns))
+_OF_JOB = _RUNS.where(_run.job_id == bindparam("of"))
+_IS_FIRST = _run.original_fire_time.is_(None), _run.retry_of.is_(None)
 # The bound on ids serves until an upgrade has added the index.
-_RERUNS = _OF_JOB.where(text(f"({RERUN})"), Likely(_run.id >= bindparam("floor")))
+_IS_RERUN = text(f"({RERUN})"), Likely(_run.id >= bindparam("floor"))
+_RERUNS = _OF_JOB.where(*_IS_RERUN)
 _OF_PERIODS = union_all(
-    _OF_JOB.where(in_ids(_run.id), _run.original_fire_time.is_(None), _run.retry_of.is_(None)),
+    _OF_JOB.where(in_ids(_run.id), *_IS_FIRST),
     _RERUNS.where(_run.original_fire_time.in_(bindparam("times", expanding=True))),
     _RERUNS.where(_run.original_fire_time.is_(None)),  # The retries of 0.1.0.
+)
+_FIRST_BY_ID = _RUNS.where(in_ids(_run.id), *_IS_FIRST)
+_RERUNS_OF_JOBS = _RUNS.where(in_ids(_run.job_id), *_IS_RERUN)
+_RECENT_RERUNS = union_all(
+    _RERUNS_OF_JOBS.where(_run.original_fire_time.between(bindparam("first"), bindparam("last"))),
+    _RERUNS_OF_JOBS.where(_run.original_fire_time.is_(None)),
 )
 _IN_RANGE = _OF_JOB.where(_run.id >= bindparam("low"), _run.id < bindparam("high"))
 _FIRST_RUNS = _IN_RANGE.where(_run.original_fire_time.is_(None))
@@ -113,6 +120,25 @@ def load_runs(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -> lis
         ids = [run_id for key in part for run_id in key.first_run_ids(job_id)]
         times = sorted({key.time for key in part})
         found += _fetch(conn, _OF_PERIODS, job_id, times[0], ids=ids, times=times)
+    return found
+
+
+def load_runs_of_jobs(
+    conn: Connection, keys: Mapping[str, Collection[PeriodKey]]
+) -> dict[str, list[Execution]]:
+    """Like ``load_runs``, for periods of many jobs that are close in time."""
+    found: dict[str, list[Execution]] = {job_id: [] for job_id in keys}
+    times = [key.time for own in keys.values() for key in own]
+    ids = [
+        run_id
+        for job_id, own in keys.items()
+        for key in own
+        for run_id in key.first_run_ids(job_id)
+    ]
+    for query, wanted in ((_FIRST_BY_ID, ids), (_RECENT_RERUNS, keys)):
+        for part in sorted_chunks(wanted):
+            for run in _fetch(conn, query, "", min(times), max(times), ids=part):
+                found.get(run.job_id, []).append(run)
     return found
 
 

@@ -4,8 +4,9 @@ Only the holder of a pool's row lock admits executions, and it counts the runnin
 the lock. Locks are skipped rather than awaited, so a stalled node delays no job outside the pool.
 """
 
-from collections.abc import Sequence
-from typing import Any
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from typing import Any, NamedTuple
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, or_, select, update
@@ -17,6 +18,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.pools.model import PoolLoad
 from tocsin.store.port import Claim, ClaimRequest
 from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.rows import node_from_row
 from tocsin.store.sql.common.statements import Statements
@@ -29,18 +31,20 @@ from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.pools.entries import (
     ADMITTED,
     AMONG_POOLS,
-    IDS,
     IS_CLAIMED,
     IS_PENDING,
     IS_POOL,
     NOT_ADMITTED,
     OF_POOL,
+    OF_POOLS,
     QUEUE_ORDER,
     PoolKey,
     PoolState,
+    add_admitted,
     delete_entries,
     entry,
     load_pools_in_use,
+    queue_due,
 )
 from tocsin.store.sql.pools.expiry_and_purge import expire_waiters, find_expired
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries
@@ -64,7 +68,7 @@ _LOCK_POOLS = (
 _DELETE_RELEASED = delete(pool_entries).where(
     entry.execution_id.in_(
         select(entry.execution_id)
-        .where(OF_POOL, ADMITTED, ~IS_CLAIMED)
+        .where(OF_POOLS, ADMITTED, ~IS_CLAIMED)
         .with_for_update(skip_locked=True)
         .correlate(None)
     )
@@ -84,24 +88,42 @@ _HEAD = (
 )
 _LOCK_WAITERS = (
     select(executions)
-    .where(executions.c.id.in_(IDS), executions.c.state == State.PENDING.value)
+    .where(in_ids(executions.c.id), executions.c.state == State.PENDING.value)
     .with_for_update(skip_locked=True)
 )
 _LOCK_JOBS = (
     select(jobs.c.id, jobs.c.version)
-    .where(jobs.c.id.in_(IDS))
+    .where(in_ids(jobs.c.id))
     .with_for_update(read=True, key_share=True, skip_locked=True)
 )
 _CLAIM = (
     update(executions)
-    .where(executions.c.id.in_(IDS))
-    .values(state=State.CLAIMED.value, owner=bindparam("by"), available_at=bindparam("now"))
+    .where(in_ids(executions.c.id))
+    .values(
+        state=State.CLAIMED.value,
+        owner=bindparam("by"),
+        available_at=bindparam("now"),
+        queued=False,
+        exact=True,
+    )
 )
 _ADMIT = (
     update(pool_entries)
-    .where(entry.execution_id.in_(IDS))
+    .where(in_ids(entry.execution_id))
     .values(admitted=True, since=bindparam("now"))
 )
+
+
+class _Head(NamedTuple):
+    """The first entries of a pool's queue."""
+
+    capacity: int
+    """How many executions may start."""
+    runnable: Sequence[Any]
+    waiting: int
+    ended: Sequence[str]
+    """The ids of executions that no longer wait."""
+    has_more: bool
 
 
 class PoolAdmission:
@@ -120,6 +142,33 @@ class PoolAdmission:
         self.has_waiters = False
         self.wake_at: Millis | None = None
         """When to claim again; ``None`` if only the end of an attempt can free a slot."""
+
+    def admit_arrivals(self, arrivals: Sequence[Claim], limit: int) -> list[Claim]:
+        """Claim the locked, pending executions whose pools have a slot and no queue.
+
+        Returns the others, which must join the queues. If ``limit`` is scarce, all must, so that
+        the pools share it.
+        """
+        if not 0 < 2 * len(arrivals) <= limit:
+            return list(arrivals)
+        now, by_pool = self._request.now, defaultdict(list)
+        for arrival in sorted(
+            arrivals, key=lambda new: (queue_due(new.execution, now), new.execution.id)
+        ):
+            by_pool[arrival.job.namespace, arrival.job.spec.pool or ""].append(arrival)
+        states = self._lock_pools(list(by_pool)[:MAX_POOLS])
+        admitted: dict[PoolKey, list[Claim]] = {}
+        for key, state in states.items():
+            cutoff, own = state.load.expiry_cutoff, by_pool[key]
+            if state.first_due is None and (
+                cutoff is None or queue_due(own[0].execution, now) > cutoff
+            ):
+                count = state.load.free_slots(len(own))
+                admitted[key], by_pool[key] = own[:count], own[count:]
+        starting = [arrival for own in admitted.values() for arrival in own]
+        add_admitted(self._conn, starting, now)
+        self._start(admitted, states)
+        return [arrival for own in by_pool.values() for arrival in own]
 
     def admit(self, limit: int) -> None:
         """Cancel expired executions, and claim up to ``limit`` others, shared between the pools."""
@@ -140,18 +189,65 @@ class PoolAdmission:
         if not ready:
             return
         keys = [key for _, key in sorted(ready)[:MAX_POOLS]]
-        locked = [(row[0], row[1]) for row in conn.execute(_LOCK_POOLS, {"keys": keys})]
-        if len(locked) < len(ready):
+        states = self._lock_pools(keys)
+        if len(states) < len(ready):
             self._schedule_next_claim(now + LOCKED_RETRY)
-        states = load_pools_in_use(conn, now, locked) if locked else {}
-        keys = [key for key in keys if key in states]
+        keys = [key for key in keys if key in states and states[key].first_due is not None]
+        heads: dict[PoolKey, _Head] = {}
         for index, key in enumerate(keys):
-            state = states[key]
-            if state.has_ended_entries:
-                conn.execute(_DELETE_RELEASED, {"space": key[0], "name": key[1]})
-            if state.first_due is not None:
-                share = -((len(self.claims) - limit) // (len(keys) - index))
-                self._admit_from_pool(key, state.load, min(share, CHUNK))
+            share = -(-limit // (len(keys) - index))
+            heads[key] = self._read_head(key, states[key].load.free_slots(min(share, CHUNK)))
+            limit -= len(heads[key].runnable)
+        delete_entries(conn, [run_id for head in heads.values() for run_id in head.ended])
+        admitted = self._lock_waiters({key: head.runnable for key, head in heads.items()})
+        if ids := [claim.execution.id for own in admitted.values() for claim in own]:
+            conn.execute(_ADMIT, {"ids": ids, "now": now})
+        loads = self._start(admitted, states)
+        for key, head in heads.items():
+            count, load = len(admitted.get(key, ())), loads[key]
+            if head.waiting > count or head.has_more:
+                progressed = count or head.ended or not head.capacity
+                self._schedule_next_claim(
+                    now + 1 if progressed and load.free_slots(1) else load.wait_ends_at
+                )
+
+    def _lock_pools(self, keys: Sequence[PoolKey]) -> dict[PoolKey, PoolState]:
+        """Lock the pools that nobody else has locked, clear their ended entries, and load them."""
+        conn = self._conn
+        locked = [(row[0], row[1]) for row in conn.execute(_LOCK_POOLS, {"keys": keys})]
+        if not locked:
+            return {}
+        conn.execute(_DELETE_RELEASED, {"keys": locked})
+        return load_pools_in_use(conn, self._request.now, locked)
+
+    def _start(
+        self, admitted: Mapping[PoolKey, Sequence[Claim]], states: Mapping[PoolKey, PoolState]
+    ) -> dict[PoolKey, PoolLoad]:
+        """Claim locked executions and charge their pools' rates; return the pools' new loads."""
+        now, owner = self._request.now, self._request.incarnation
+        loads = {key: state.load for key, state in states.items()}
+        ids, buckets = [], []
+        for key, own in admitted.items():
+            for claim in own:
+                run = replace(
+                    claim.execution,
+                    state=State.CLAIMED,
+                    owner=owner,
+                    available_at=now,
+                    queued=False,
+                    exact=True,
+                )
+                self.claims.append(Claim(execution=run, job=claim.job))
+                ids.append(run.id)
+            loads[key] = loads[key].with_started_attempts(len(own))
+            if own and (bucket := loads[key].bucket) is not None:
+                buckets.append(
+                    {"namespace": key[0], "pool": key[1], "level": bucket.level, "at": bucket.at}
+                )
+        if ids:
+            self._conn.execute(_CLAIM, {"ids": ids, "by": owner, "now": now})
+        upsert_rows(self._conn, pool_buckets, buckets)
+        return loads
 
     def _expire_waiters(self, key: PoolKey, state: PoolState) -> bool:
         """Cancel a batch of a pool's expired executions; return whether none is left."""
@@ -170,28 +266,17 @@ class PoolAdmission:
         if at is not None and (self.wake_at is None or at < self.wake_at):
             self.wake_at = at
 
-    def _admit_from_pool(self, key: PoolKey, load: PoolLoad, limit: int) -> None:
-        conn, request = self._conn, self._request
-        capacity = load.free_slots(limit)
-        head = self._read_queue_head(key, capacity + EXTRA_ENTRIES)
-        waiting = [row for row in head if row.waits]
-        delete_entries(conn, [row.execution_id for row in head if not row.waits])
-        # Executions that only other nodes can run keep their slots, or they would starve.
-        runnable = [
-            row for row in waiting[:capacity] if row.capability in {None, *request.capabilities}
-        ]
-        claims = self._claim_waiting_executions(key[1], runnable) if runnable else []
-        if claims:
-            self.claims += claims
-            load = load.with_started_attempts(len(claims))
-            if (bucket := load.bucket) is not None:
-                row = {"namespace": key[0], "pool": key[1], "level": bucket.level, "at": bucket.at}
-                upsert_rows(conn, pool_buckets, [row])
-        if len(waiting) > len(claims) or len(head) == capacity + EXTRA_ENTRIES:
-            progressed = bool(claims) or len(waiting) < len(head) or not capacity
-            self._schedule_next_claim(
-                request.now + 1 if progressed and load.free_slots(1) else load.wait_ends_at
-            )
+    def _read_head(self, key: PoolKey, capacity: int) -> _Head:
+        rows = self._read_queue_head(key, capacity + EXTRA_ENTRIES)
+        waiting, offered = [row for row in rows if row.waits], {None, *self._request.capabilities}
+        return _Head(
+            capacity=capacity,
+            # Executions that only other nodes can run keep their slots, or they would starve.
+            runnable=[row for row in waiting[:capacity] if row.capability in offered],
+            waiting=len(waiting),
+            ended=[row.execution_id for row in rows if not row.waits],
+            has_more=len(rows) == capacity + EXTRA_ENTRIES,
+        )
 
     def _read_queue_head(self, key: PoolKey, limit: int) -> Sequence[Any]:
         """Read the first entries of a pool's queue, skipping those that no node can start now."""
@@ -210,8 +295,12 @@ class PoolAdmission:
         runnable = or_(_CAPABILITY.is_(None), _CAPABILITY.in_(sorted(offered)))
         return conn.execute(query.where(runnable), parameters).all()
 
-    def _claim_waiting_executions(self, pool: str, waiters: Sequence[Any]) -> list[Claim]:
-        conn, now, owner = self._conn, self._request.now, self._request.incarnation
+    def _lock_waiters(self, heads: Mapping[PoolKey, Sequence[Any]]) -> dict[PoolKey, list[Claim]]:
+        """Lock the executions of queue entries, and return those that may start."""
+        conn, now = self._conn, self._request.now
+        pools = {row.execution_id: key for key, rows in heads.items() for row in rows}
+        if not (waiters := [row for rows in heads.values() for row in rows]):
+            return {}
         rows = conn.execute(_LOCK_WAITERS, {"ids": [one.execution_id for one in waiters]})
         by_id = {row.id: row for row in rows}
         # A job that is being edited is skipped, so that its old definition does not run.
@@ -220,7 +309,7 @@ class PoolAdmission:
         definitions: dict[str, Job] = self._cache.load(
             conn, self._statements, list(versions.items())
         )
-        claims: list[Claim] = []
+        claims: dict[PoolKey, list[Claim]] = defaultdict(list)
         cancelled: list[Execution] = []
         released: list[str] = []
         for waiter in waiters:
@@ -228,18 +317,13 @@ class PoolAdmission:
                 self._schedule_next_claim(now + LOCKED_RETRY)
                 continue
             execution = try_decode_execution(by_id[waiter.execution_id])
-            job = definitions.get(waiter.job_id)
-            if execution is None or job is None or job.spec.pool != pool:
+            job, key = definitions.get(waiter.job_id), pools[waiter.execution_id]
+            if execution is None or job is None or job.spec.pool != key[1]:
                 released.append(waiter.execution_id)
             elif (reason := cancellation_reason(execution, job)) is not None:
                 cancelled.append(close_execution(execution, State.CANCELLED, reason, now))
             else:
-                taken = replace(execution, state=State.CLAIMED, owner=owner, available_at=now)
-                claims.append(Claim(execution=taken, job=job))
-        if claims:
-            ids = [claim.execution.id for claim in claims]
-            conn.execute(_CLAIM, {"ids": ids, "by": owner, "now": now})
-            conn.execute(_ADMIT, {"ids": ids, "now": now})
+                claims[key].append(Claim(execution=execution, job=job))
         if released:
             # Unreadable, or moved since the queue was read: the ordinary claim deals with them.
             delete_entries(conn, released)

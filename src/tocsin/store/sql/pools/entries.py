@@ -26,6 +26,7 @@ from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.pools.model import Pool, PoolLoad, TokenBucket, WaitReason
+from tocsin.store.port import Claim
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.pools import PoolEntry
 from tocsin.store.sql.common.ids import sorted_chunks
@@ -59,6 +60,7 @@ NOT_ADMITTED = entry.admitted == False  # noqa: E712
 HOLDS_SLOT = and_(ADMITTED, IS_CLAIMED)
 WAITS = and_(NOT_ADMITTED, IS_PENDING)
 OF_POOL = and_(entry.namespace == bindparam("space"), entry.pool == bindparam("name"))
+OF_POOLS = tuple_(entry.namespace, entry.pool).in_(bindparam("keys", expanding=True))
 QUEUE_ORDER = (entry.due, entry.execution_id)
 
 IDS: BindParameter[Any] = bindparam("ids", expanding=True)
@@ -168,18 +170,29 @@ def list_entries(conn: Connection, key: PoolKey, limit: int, *, waiting: bool) -
 
 def add_to_pool_queues(
     conn: Connection,
-    waiters: Sequence[tuple[Execution, str]],
+    waiters: Sequence[Claim],
     now: Millis,
     inherited: Mapping[str, QueuePlace],
 ) -> None:
-    """Move locked, pending executions into the queues of the named pools.
+    """Move locked, pending executions into the queues of their jobs' pools.
 
     ``inherited`` has the results of ``vacate_place`` by job id.
     """
-    for ids in sorted_chunks(execution.id for execution, _ in waiters):
+    for ids in sorted_chunks(waiter.execution.id for waiter in waiters):
         conn.execute(_HOLD_BACK, {"ids": ids})
-    rows = [_entry_row(one, pool, now, inherited.get(one.job_id)) for one, pool in waiters]
+    rows = [_entry_row(new.execution, new.job, now, inherited.get(new.job.id)) for new in waiters]
     upsert_rows(conn, pool_entries, rows)
+
+
+def add_admitted(conn: Connection, claims: Sequence[Claim], now: Millis) -> None:
+    """Give executions that are not in a queue a slot in their jobs' pools."""
+    rows = [_entry_row(claim.execution, claim.job, now) | {"admitted": True} for claim in claims]
+    upsert_rows(conn, pool_entries, rows)
+
+
+def queue_due(execution: Execution, now: Millis) -> Millis:
+    """Return the time that orders a queue. A released first attempt regains its place."""
+    return (execution.available_at or now) if execution.attempts else execution.due
 
 
 def vacate_place(conn: Connection, replaced: Sequence[Execution]) -> QueuePlace | None:
@@ -228,8 +241,7 @@ def update_pool_membership(conn: Connection, job: Job, old_spec: str, now: Milli
             select(entry.execution_id).where(entry.execution_id.in_(ids))
         ):
             del running[stored_id]
-    rows = [_entry_row(one, pool, now) | {"admitted": True} for one in running.values()]
-    upsert_rows(conn, pool_entries, rows)
+    add_admitted(conn, [Claim(execution=run, job=job) for run in running.values()], now)
 
 
 def find_ended_entries(conn: Connection, _now: Millis) -> Sequence[str]:
@@ -251,17 +263,14 @@ def _parse_pool_name(spec: str) -> str | None:
 
 
 def _entry_row(
-    execution: Execution, pool: str, now: Millis, place: QueuePlace | None = None
+    execution: Execution, job: Job, now: Millis, place: QueuePlace | None = None
 ) -> dict[str, object]:
-    if place is None:
-        # A first attempt that a node released regains its position.
-        due = (execution.available_at or now) if execution.attempts else execution.due
-        place = QueuePlace(due, now)
+    place = place or QueuePlace(queue_due(execution, now), now)
     return {
         "execution_id": execution.id,
         "job_id": execution.job_id,
         "namespace": execution.namespace,
-        "pool": pool,
+        "pool": job.spec.pool,
         "admitted": False,
         "due": place.due,
         "since": place.since,

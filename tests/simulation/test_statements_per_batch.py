@@ -1,0 +1,39 @@
+"""Runs that are due together share their statements, whatever features their jobs use."""
+
+import asyncio
+from collections import Counter
+
+import pytest
+from sqlalchemy import Engine, event
+
+from tests.simulation.periods.site import story
+
+RUNS = 40
+
+FEATURES = {
+    "overlap": lambda _: {"overlap": "skip"},
+    "pools": lambda number: {"pool": f"pool-{number}"},
+    "parents": lambda number: {"after": [f"parent-{number}"]},
+}
+
+
+@pytest.mark.parametrize("feature", FEATURES)
+@story
+async def test_no_statement_is_repeated_for_each_run(site, feature):
+    for number in range(RUNS):
+        await site.require("PUT", f"/pools/pool-{number}", {"concurrency": 5})
+        await site.add_job(f"parent-{number}", "0 1 * * *")
+        await site.add_job(f"job-{number}", "0 1 * * *", **FEATURES[feature](number))
+    await site.go("01-12T00:59:58")
+    statements = Counter()
+
+    def count(_conn, _cursor, statement, *_):
+        statements[statement] += 1
+
+    event.listen(Engine, "before_cursor_execute", count)
+    try:
+        await asyncio.sleep(5)
+    finally:
+        event.remove(Engine, "before_cursor_execute", count)
+    assert len(site.received) == 2 * RUNS
+    assert not [statement for statement, times in statements.items() if times > RUNS / 4]
