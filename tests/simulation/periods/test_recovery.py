@@ -31,3 +31,20 @@ async def test_a_backfill_recovers_the_job_as_a_retry_does(site, backfilled, dow
     await site.visit(DAYS[2])
     await site.backfill("load", DAYS[backfilled], DAYS[backfilled])
     assert await site.down() == down
+
+
+@pytest.mark.parametrize("action", ["backfill", "trigger"])
+@pytest.mark.parametrize(("day", "down"), [(DAYS[0], {"load": "missed"}), (DAYS[2], {})])
+@story
+async def test_only_the_last_of_several_missed_periods_recovers_the_job(site, action, day, down):
+    await site.add_job("load", "0 3 * * *", misfire={"policy": "skip"})
+    await site.visit("01-14T12:00")
+    await site.act("/jobs/load/skip")
+    await site.visit("01-15T03:00")
+    assert await site.down() == {"load": "missed"}
+    if action == "backfill":
+        await site.backfill("load", day, day)
+    else:
+        await site.trigger("load", f"2027-{day[:5]}")
+    await site.visit("01-15T03:10")
+    assert await site.down() == down

@@ -24,19 +24,23 @@ def list_undone(reader: PeriodReader, job: Job, failures: Sequence[Execution]) -
 
 
 def backfill_counts(
-    reader: PeriodReader, job: Job, success: Execution, latest: Millis | None
+    reader: PeriodReader,
+    job: Job,
+    success: Execution,
+    latest: Millis | None,
+    skipped: Execution | None,
 ) -> bool:
     """Whether a backfill's success counts for its job's health, as a retry's does.
 
     It does if the job's own run of that period did not succeed, or if the period is the ``latest``
-    that was scheduled.
+    that was scheduled. ``skipped`` is the range of skipped fire times that includes the period.
     """
     if latest is not None and success.logical_time >= latest:
         return True
     key = reader.find_periods_of(job, [success])[success.id]
     runs = reader.load_periods(job, [key])[key].runs
     own = [run for run in runs if run.trigger is not TriggerKind.BACKFILL]
-    return bool(own) and own[0].state is not State.SUCCEEDED
+    return own[0].state is not State.SUCCEEDED if own else skipped is not None
 
 
 def stands_for(result: Execution, loss: Execution) -> bool:

@@ -12,7 +12,7 @@ from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_l
 from tocsin.domain.alerts.job_signals import recovery_signal
 from tocsin.domain.alerts.overdue_jobs import prevents_recovery
 from tocsin.domain.alerts.signal import SignalKind
-from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, fire_time_from_id
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.recovery import backfill_counts, list_undone, stands_for
 from tocsin.store.sql.alerts.job_activity import RECENT, load_activities
@@ -38,6 +38,7 @@ from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.monitors.rows import SUBJECT
 from tocsin.store.sql.periods.reader import read_periods_in
+from tocsin.store.sql.periods.runs import load_skipped_ranges
 
 _row = executions.c
 _IDS: Any = bindparam("ids", expanding=True)
@@ -83,7 +84,9 @@ def counts_for_job(tx: Transaction, success: Execution) -> bool:
     now = success.finished_at or success.due
     job = load_jobs_by_id(tx.conn, tx.statements, tx.cache, [success.job_id]).get(success.job_id)
     latest = last_planned_fire(tx.conn, success.job_id, until=now)
-    return job is not None and backfill_counts(read_periods_in(tx, now), job, success, latest)
+    skipped = _find_skipped_range(tx.conn, success)
+    reader = read_periods_in(tx, now)
+    return job is not None and backfill_counts(reader, job, success, latest, skipped)
 
 
 def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequence[Execution]:
@@ -229,10 +232,17 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
 
 def _load_other_losses(conn: Connection, result: Execution, lost: LostPeriods) -> list[Execution]:
     """Load the lost runs of a job that its result does not stand for, oldest first."""
-    first = result.logical_time + 1
-    if result.retry_of is not None:  # It may be one of a range of skipped fire times.
-        first = min(first, fire_time_from_id(result.retry_of))
+    is_rerun = result.retry_of is not None or result.original_fire_time is not None
+    skipped = _find_skipped_range(conn, result) if is_rerun else None
+    first = result.logical_time + 1 if skipped is None else skipped.fire_time
     parameters = {"of": result.job_id, "first": min_id_at_time(first), "since": lost.ended_at}
     rows = reversed(conn.execute(_LOSSES, parameters).all())
     losses = list_losses(filter(None, map(try_decode_execution, rows)), lost)
     return [one for one in losses if not stands_for(result, one)]
+
+
+def _find_skipped_range(conn: Connection, rerun: Execution) -> Execution | None:
+    """Return the execution that records a run's period as one of several skipped fire times."""
+    time = rerun.logical_time
+    ranges = load_skipped_ranges(conn, rerun.job_id, time, time)
+    return next((run for run in ranges if time <= (run.skipped_until or 0)), None)
