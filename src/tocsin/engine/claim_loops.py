@@ -51,6 +51,7 @@ class ClaimLoop:
         self._next_claim_at = float("inf")
         """When the next claim begins; infinite during a claim, so that no hint is missed."""
         self._timer: asyncio.TimerHandle | None = None
+        self._pool_at = NEVER
         self._stopping = False
         self.on_revoked: Callable[[str], None] = lambda _incarnation: None
 
@@ -134,9 +135,10 @@ class ClaimLoop:
                 await asyncio.sleep(self._backoff.record_failure(error))
                 continue
             self._backoff.record_success()
-            # Hints are gathered for a step, unless a backlog remains.
-            step = (self._pace.store_step if poll_at > now else MIN_STORE_STEP) / 1_000
-            gathered_at = self._clock.monotonic() + step
+            # Hints are gathered for a step, unless a backlog or a pool's rate cannot wait.
+            step = min(self._pace.store_step, self._pool_at - now) if poll_at > now else 0
+            step = max(step, MIN_STORE_STEP)
+            gathered_at = self._clock.monotonic() + step / 1_000
             self._schedule_poll(poll_at)
             await self._wake.wait()
             if self._timer is not None:
@@ -144,7 +146,7 @@ class ClaimLoop:
                 self._timer = None
             self._next_claim_at = float("inf")
             if (rest := gathered_at - self._clock.monotonic()) > 0:
-                await asyncio.sleep(min(rest, step))
+                await asyncio.sleep(min(rest, step / 1_000))
 
     def _schedule_poll(self, poll_at: Millis) -> None:
         """Schedule the next poll, at most one interval away in case the clock was set back."""
@@ -200,6 +202,7 @@ class DueClaimLoop(ClaimLoop):
         claimed, need_slots, turned_away = result
         self.last_step = self._clock.monotonic()
         self._next = NEVER if claimed.exact_at is None else claimed.exact_at
+        self._pool_at = claimed.pool_at or NEVER
         if need_slots:
             self._last = now
         if turned_away:

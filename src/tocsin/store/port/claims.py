@@ -80,6 +80,8 @@ class ClaimResult:
     """
     exact_at: Millis | None
     """Like ``wake_at``, but only for work that cannot be claimed ahead."""
+    pool_at: Millis | None = None
+    """When a pool can next start a waiting execution, if time alone allows that."""
     pools_waiting: bool = False
     """Whether executions may be waiting for a pool; known only if ``exact_limit`` was positive."""
 

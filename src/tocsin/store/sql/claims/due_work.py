@@ -137,6 +137,7 @@ class ClaimTransaction:
             more=self._more,
             wake_at=due.earliest,
             exact_at=due.exact,
+            pool_at=None if admission is None else admission.wake_at,
             pools_waiting=admission is not None and admission.has_waiters,
         )
 

@@ -137,6 +137,8 @@ class PoolAdmission:
         self._cache = cache
         self._request = request
         self._expiries_left = CHUNK
+        self._uncleared: list[PoolKey] = []
+        """The locked pools whose ended entries have yet to be deleted."""
         self.claims: list[Claim] = []
         self.cancelled: list[Execution] = []
         self.has_waiters = False
@@ -173,6 +175,7 @@ class PoolAdmission:
     def admit(self, limit: int) -> None:
         """Cancel expired executions, and claim up to ``limit`` others, shared between the pools."""
         conn, now = self._conn, self._request.now
+        self._clear_ended_entries()
         ready: list[tuple[Millis, PoolKey]] = []
         for key, state in load_pools_in_use(conn, now).items():
             if not self._expire_waiters(key, state):
@@ -190,6 +193,7 @@ class PoolAdmission:
             return
         keys = [key for _, key in sorted(ready)[:MAX_POOLS]]
         states = self._lock_pools(keys)
+        self._clear_ended_entries()
         if len(states) < len(ready):
             self._schedule_next_claim(now + LOCKED_RETRY)
         keys = [key for key in keys if key in states and states[key].first_due is not None]
@@ -212,13 +216,17 @@ class PoolAdmission:
                 )
 
     def _lock_pools(self, keys: Sequence[PoolKey]) -> dict[PoolKey, PoolState]:
-        """Lock the pools that nobody else has locked, clear their ended entries, and load them."""
-        conn = self._conn
-        locked = [(row[0], row[1]) for row in conn.execute(_LOCK_POOLS, {"keys": keys})]
-        if not locked:
-            return {}
-        conn.execute(_DELETE_RELEASED, {"keys": locked})
-        return load_pools_in_use(conn, self._request.now, locked)
+        """Lock and load the pools that nobody else has locked."""
+        locked = [(row[0], row[1]) for row in self._conn.execute(_LOCK_POOLS, {"keys": keys})]
+        states = load_pools_in_use(self._conn, self._request.now, locked) if locked else {}
+        self._uncleared += [key for key, state in states.items() if state.has_ended_entries]
+        return states
+
+    def _clear_ended_entries(self) -> None:
+        """Call this after adding entries: a retry's entry waits for another node's deletion."""
+        if self._uncleared:
+            self._conn.execute(_DELETE_RELEASED, {"keys": self._uncleared})
+            self._uncleared = []
 
     def _start(
         self, admitted: Mapping[PoolKey, Sequence[Claim]], states: Mapping[PoolKey, PoolState]
