@@ -1,4 +1,7 @@
-"""The most expensive requests that are known for each route."""
+"""The most expensive requests that are known for each route.
+
+Missing are the edits that docs/operations/limits.md lists as growing with the stored jobs.
+"""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

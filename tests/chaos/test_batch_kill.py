@@ -19,7 +19,9 @@ COMMITTED = "SELECT 1 FROM audit WHERE action = 'jobs.create'"
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("moment", [f"{STAGED} UNION ALL {INSERTED}", INSERTED], ids=["staging", "inserting"])
+@pytest.mark.parametrize(
+    "moment", [f"{STAGED} UNION ALL {INSERTED}", INSERTED], ids=["staging", "inserting"]
+)
 def test_a_killed_node_restarts_with_all_jobs_of_a_batch_or_none(node, moment):
     server = node().start()
 

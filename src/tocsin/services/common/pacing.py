@@ -8,6 +8,7 @@ from typing import TypeVar
 T = TypeVar("T")
 
 SLICE_SECONDS = 0.002
+MAX_EXTRA_TURNS = 10
 
 
 class Pacer:
@@ -21,8 +22,13 @@ class Pacer:
         return perf_counter() > self._until
 
     async def pause(self) -> None:
-        """Let other tasks run."""
-        await asyncio.sleep(0)
+        """Let other tasks run, for one turn of the event loop per slice that was used.
+
+        A fire or a ping needs several turns, and would otherwise wait for a slow item in each.
+        """
+        overrun = int((perf_counter() - self._until) / SLICE_SECONDS)
+        for _ in range(1 + min(max(overrun, 0), MAX_EXTRA_TURNS)):
+            await asyncio.sleep(0)
         self._until = perf_counter() + SLICE_SECONDS
 
 

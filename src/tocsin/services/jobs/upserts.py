@@ -14,6 +14,7 @@ from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidI
 from tocsin.domain.jobs.model import Job, JobStatus, same_json
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
+from tocsin.services.common.pacing import Pacer
 from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.jobs.creation import BATCH_SLICE
 from tocsin.services.jobs.dependencies import sort_parents_first
@@ -111,7 +112,7 @@ class JobUpserter:
         )
         outcomes: dict[int, Outcome] = {}
         new: list[tuple[int, dict[str, Any]]] = []
-        starting = asyncio.Lock()
+        starting, pacer = asyncio.Lock(), Pacer()
 
         async def take(index: int, item: object) -> UpsertedJob | None:
             """Process one definition; ``None`` if it is new."""
@@ -123,8 +124,8 @@ class JobUpserter:
             if before is None and version is None and not looks_like_uuid(name):
                 new.append((index, data))
                 return None
-            async with starting:  # One validation in each turn of the event loop.
-                await asyncio.sleep(0)
+            async with starting:  # One validation between two pauses.
+                await pacer.pause()
             return await self._put_one(name, data, before, version)
 
         for start in range(0, len(items), CONCURRENCY):
