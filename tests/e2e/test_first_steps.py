@@ -248,3 +248,16 @@ def test_connecting_a_source_ends_with_an_alert_to_the_existing_channel(
     page.get_by_role("button", name="Send test alert to ops").click()
     expect(page.get_by_test_id("step-status")).to_contain_text("Test alert delivered to ops")
     assert alerts_at(receiver, before) == 1
+
+
+@pytest.mark.exhaustive
+def test_a_channel_that_nothing_selects_does_not_finish_a_start(visit, node, receiver):
+    for name, default in (("demo", True), ("ops", False)):
+        channel = {"kind": "webhook", "default": default, "settings": {"url": receiver.url()}}
+        node.client.put(f"/api/v1/channels/{name}", json=channel).raise_for_status()
+    page = visit().open("/start/job/alert")
+    page.get_by_role("button", name="Send test alert to ops").click()
+    expect(page.get_by_test_id("test-problem")).to_contain_text("ops receives no real alerts")
+    page.get_by_role("switch", name="Default channel").click()
+    page.get_by_role("button", name="Save and send test").click()
+    expect(page.get_by_test_id("step-status")).to_contain_text("Real alerts go there too")

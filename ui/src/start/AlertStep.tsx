@@ -52,7 +52,8 @@ function ChannelTest() {
   const kindNamed = (name?: string) => kinds.data.items.find((kind) => kind.kind === name);
   const tested = all.find((channel) => channel.name === test.variables);
   const failure = test.error ? messageOf(test.error) : test.data?.error;
-  const delivered = test.data?.arrived === true;
+  const unselected = test.data?.unselected;
+  const delivered = test.data?.arrived === true && !unselected;
   // A channel that has failed the test is corrected in place.
   const faulty = test.isPending || delivered ? undefined : tested;
   const kind = kindNamed(faulty?.kind ?? newKind);
@@ -86,10 +87,15 @@ function ChannelTest() {
             : "It receives only the alerts that name it."}
         </StepStatus>
       )}
-      {failure && (
-        <div className="note bad" role="alert" data-testid="test-problem">
+      {(failure || unselected) && (
+        <div className={failure ? "note bad" : "note warn"} role="alert" data-testid="test-problem">
           <div className="wrap">
-            <strong>The test alert did not reach {test.variables}:</strong> {failure}
+            <strong>
+              {failure
+                ? `The test alert did not reach ${test.variables}:`
+                : `The test arrived, but ${test.variables} receives no real alerts:`}
+            </strong>{" "}
+            {failure || unselected}
           </div>
         </div>
       )}
