@@ -54,6 +54,7 @@ def add_checks(
         partial(check_stored_certificates, store, out.vault),
         partial(check_backfills, store),
         partial(check_hooks, store),
+        partial(_check_batches, store),
     ]
     refused_rules = check_role_rules(settings)
     watcher.node_checks += [
@@ -83,6 +84,18 @@ async def _check_limits(
         change = f"have an admin run `tocsin limits set {namespace} --max-jobs N`."
         found += check_limit("max_jobs", used, limit, remedy=remedy + change, namespace=namespace)
     return found
+
+
+async def _check_batches(store: JobStore, _known: Sequence[Problem], _now: Millis) -> list[Problem]:
+    return [
+        kinds.BATCH_UNFINISHED.problem(
+            "jobs",
+            namespace=namespace,
+            cause="Jobs of an accepted batch could not be added, so they do not run",
+            remedy="Run `tocsin doctor`, and free some disk space. They are then added.",
+        )
+        for namespace in await store.list_unfinished_batches()
+    ]
 
 
 def _check_recorder(engine: Engine, settings: Settings, _now: Millis) -> Iterator[Problem]:

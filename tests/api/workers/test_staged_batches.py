@@ -66,7 +66,7 @@ def after_each_write(store, monkeypatch, action):
     monkeypatch.setattr(store._db, "write", observed)
 
 
-async def leave_unfinished(api, monkeypatch):
+async def leave_unfinished(api, monkeypatch, batch=NEW, **options):
     """Send the batch while the disk fills up right after its commit."""
 
     def fail(*_):
@@ -74,7 +74,7 @@ async def leave_unfinished(api, monkeypatch):
 
     with monkeypatch.context() as patch:
         patch.setattr("tocsin.store.sql.large_writes.insert_next_section", fail)
-        await api.ask("POST", BATCH, json={"jobs": NEW}, status=201)
+        await api.ask("POST", BATCH, json={"jobs": batch}, status=201, **options)
     assert await names(api.store) == ["old"]
 
 
@@ -193,3 +193,40 @@ async def test_nothing_is_staged_beside_an_older_node(api, monkeypatch):
     await api.store.register(node(now=api.clock.now))
     monkeypatch.setattr("tocsin.store.sql.large_writes.StagedBatch", None)
     await api.ask("POST", BATCH, json={"jobs": [job("a"), job("b")]}, status=201)
+
+
+async def test_a_repeated_request_gets_the_jobs_of_an_unfinished_batch(api, monkeypatch):
+    key = {"Idempotency-Key": "once"}
+    await leave_unfinished(api, monkeypatch, headers=key)
+    again = await api.client.post(BATCH, json={"jobs": NEW}, headers=key)
+    assert len(again.json()["items"]) == len(NEW)
+
+
+async def test_a_pool_that_an_unfinished_batch_uses_cannot_be_deleted(api, monkeypatch):
+    await api.ask("PUT", f"{API}/pools/db", json={"concurrency": 1}, status=201)
+    await leave_unfinished(api, monkeypatch, [job(name, pool="db") for name in "ab"])
+    await api.ask("DELETE", f"{API}/pools/db", status=409)
+
+
+async def test_an_export_has_all_jobs_of_an_unfinished_batch(api, monkeypatch):
+    await leave_unfinished(api, monkeypatch)
+    exported = (await api.client.get(f"{API}/export")).text
+    assert [name for name in ALL if name not in exported] == []
+
+
+@pytest.mark.parametrize("room", [600_000, 800_000, 1_500_000, 2_500_000])
+async def test_a_nearly_full_disk_gets_all_jobs_or_none(tmp_path, monkeypatch, room):
+    for module in ("store.sql.large_writes", "services.jobs.creation"):
+        monkeypatch.setattr(f"tocsin.{module}.MAX_WRITE_COST", 1)
+    store = make_store("sqlite", tmp_path)
+    await store.open()
+    async with serving(store) as api:
+        await sql(store, "DELETE FROM nodes")
+        await api.create(name="old")
+        pages, size = [(await sql(store, f"PRAGMA page_{of}"))[0][0] for of in ("count", "size")]
+        await sql(store, f"PRAGMA max_page_count = {pages + room // size}")
+        batch = [job(f"job-{number}") for number in range(1_000)]
+        response = await api.client.post(BATCH, json={"jobs": batch})
+        ((stored,),) = await sql(store, "SELECT count(*) - 1 FROM jobs")
+    await store.close()
+    assert (response.status_code, stored) in {(201, 1_000), (507, 0)}

@@ -72,3 +72,8 @@ async def test_a_record_stays_in_one_row_beside_an_older_node(store):
     await store.register(node())
     await store.put_document(record(1), if_version=None)
     assert await lengths(store) == [len(record(1).data.text)]
+
+
+async def test_the_parts_of_a_record_add_no_namespace(store):
+    assert await store.put_document(record(1, names=100_000), if_version=None)
+    assert list(await store.namespaces()) == ["a"]

@@ -172,3 +172,17 @@ def test_a_node_with_a_rule_for_any_repository_starts_and_opens_an_incident():
         oidc_audience="tocsin",
         oidc_roles=f"{rule},viewer@shop:repository_owner=acme",
     )
+
+
+def test_a_batch_that_cannot_be_finished_opens_an_incident():
+    async def story(site):
+        refuse(site, "marks", "DELETE ON facts WHEN OLD.name LIKE 'staged_batch/%'")
+        site.execute("INSERT INTO facts (name, value) VALUES ('staged_batch/default', 'default/0')")
+        await sleep(2 * MINUTE)
+        assert (await kinds(site), site.events()) == (["batch_unfinished"], ["opened"])
+        site.execute("DROP TRIGGER marks")
+        await sleep(10 * MINUTE)
+        assert site.events() == ["opened", "closed"]
+        site.deployment.errors.clear()
+
+    simulate(story, **FAST)

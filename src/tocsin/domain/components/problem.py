@@ -111,4 +111,5 @@ RECORDER_STUCK = _register("recorder_stuck", "recorder", critical=True, after=MI
 DELIVERY_REFUSED = _register("delivery_refused", "hook", critical=True)
 DELIVERY_INVALID = _register("delivery_invalid", "hook", critical=False)
 SSO_RULE_REFUSED = _register("sso_rule_refused", "sso", critical=True)
+BATCH_UNFINISHED = _register("batch_unfinished", "batch", critical=True, after=MINUTE)
 BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, after=MINUTE)

@@ -425,6 +425,7 @@ class JobCreator(ScopedService):
         self, keyed: IdempotencyKey, taken: IdempotentRequest
     ) -> Sequence[JobView]:
         """Load the jobs that an earlier request with the same idempotency key created."""
+        await self._store.finish_batch(self._scope.namespace)
         now = self._now()
         views = []
         for job_id in keyed.created_ids(taken):

@@ -135,6 +135,8 @@ class DraftStore:
         self.list_scheduled_jobs = store.list_scheduled_jobs
         self.list_transitions = store.list_transitions
         self.load_report_body = store.load_report_body
+        self.list_unfinished_batches = store.list_unfinished_batches
+        self.finish_batch = store.finish_batch
         self.measure_documents = store.measure_documents
         self.measure_jobs = store.measure_jobs
         self.pool_entries = store.pool_entries

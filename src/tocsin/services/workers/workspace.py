@@ -62,6 +62,7 @@ async def run_in_turn(
 ) -> T:
     """Like ``run_in_worker``, for a caller who has the turn."""
     factory = services.factory
+    await factory.store.finish_batch(scope.namespace)
     host = _Host(services=services, turn=turn, namespace=scope.namespace, body=body)
     secrets = factory.vault.content(scope.namespace)
     return await turn.call(_run, work, scope, factory.options, secrets, factory.now(), host=host)

@@ -209,6 +209,12 @@ class JobStore(Protocol):
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Return jobs keyed by name; unknown names are omitted."""
 
+    async def list_unfinished_batches(self) -> Sequence[str]:
+        """Return the namespaces with a committed batch whose jobs cannot all be read yet."""
+
+    async def finish_batch(self, namespace: str) -> None:
+        """Make all jobs of a namespace's committed batch readable; usually there is none."""
+
     async def measure_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, int]:
         """Return the bytes of each definition that a name or id refers to, without loading it."""
 

@@ -43,6 +43,15 @@ class SqlLargeWrites(StoreBase):
         for key in await self._db.read(lambda conn: _find_unused(conn, now - ABANDONED_AFTER)):
             await self._delete_unused_text(key)
 
+    async def list_unfinished_batches(self) -> Sequence[str]:
+        """Implement ``JobStore.list_unfinished_batches``."""
+        return await self._db.read(list_unfinished_namespaces) if self._stages_batches else ()
+
+    async def finish_batch(self, namespace: str) -> None:
+        """Implement ``JobStore.finish_batch``."""
+        if namespace in await self.list_unfinished_batches():
+            await self._finish_batch(namespace)
+
     async def _should_stage(self, jobs: Sequence[NewJob]) -> bool:
         return (
             self._stages_batches

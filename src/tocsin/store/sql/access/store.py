@@ -33,6 +33,7 @@ from tocsin.store.sql.access.audit import (
 )
 from tocsin.store.sql.access.rows import key_from_row, key_row
 from tocsin.store.sql.access.tables import ROTATED, api_keys, sessions
+from tocsin.store.sql.common import text_parts
 from tocsin.store.sql.common.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.transaction import Transaction
@@ -190,8 +191,10 @@ class SqlAccess(StoreBase, AccessStore):
     @read_transaction
     def namespaces(self, conn: Connection) -> Sequence[str]:
         names = set(counters.count_jobs_by_namespace(conn))
-        for table in (api_keys, monitors, documents):
+        for table in (api_keys, monitors):
             names.update(conn.scalars(select(table.c.namespace).distinct()))
+        defined = documents.c.kind != text_parts.KIND
+        names.update(conn.scalars(select(documents.c.namespace).where(defined).distinct()))
         return sorted(names - {ALL_NAMESPACES})
 
     @override

@@ -18,15 +18,15 @@ from tocsin.store.sql.resources.tables import documents
 
 FORMAT = 5
 
-_KIND = "text_part"
-_OF_KEY = documents.c.kind == _KIND, documents.c.namespace == bindparam("key")
+KIND = "text_part"
+_OF_KEY = documents.c.kind == KIND, documents.c.namespace == bindparam("key")
 _NAMES = select(documents.c.name).where(*_OF_KEY).order_by(documents.c.name)
 _IN_SECTION = documents.c.name >= bindparam("first"), documents.c.name <= bindparam("last")
 _READ = select(documents.c.data).where(*_OF_KEY, *_IN_SECTION).order_by(documents.c.name)
 _DELETE_SECTION = delete(documents).where(*_OF_KEY, *_IN_SECTION)
 _NEXT_TEXT = (
     select(documents.c.namespace, documents.c.created_at)
-    .where(documents.c.kind == _KIND, documents.c.namespace > bindparam("after"))
+    .where(documents.c.kind == KIND, documents.c.namespace > bindparam("after"))
     .order_by(documents.c.namespace)
     .limit(1)
 )
@@ -52,7 +52,7 @@ def write_section(
 ) -> None:
     """Store the parts of one transaction. Sections are numbered from 0."""
     # The version and the time of the update are 0, or nodes would reload their configuration.
-    shared = {"kind": _KIND, "namespace": key, "version": 0, "updated_at": 0, "enabled": True}
+    shared = {"kind": KIND, "namespace": key, "version": 0, "updated_at": 0, "enabled": True}
     rows = [
         {**shared, "name": _name(section, number), "created_at": now, "data": part}
         for number, part in enumerate(parts)

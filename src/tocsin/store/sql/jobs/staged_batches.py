@@ -53,6 +53,10 @@ from tocsin.store.sql.stats import counters
 SECTION_COST = MAX_WRITE_COST // 2
 """Less, because a process that continues the batch of another also has to decode it."""
 
+RESERVED = 1_500
+"""The bytes that are staged for each job's other rows and index entries, so that a disk without
+room for them refuses the batch before its commit."""
+
 
 class StagedBatch:
     """The new jobs of one namespace, in sections, with parents ahead of their children."""
@@ -75,7 +79,7 @@ class StagedBatch:
                 job = new.job
                 spec = new.written or spec_text(job.spec)
                 head = job.id, job.name, job.status, job.version, job.created_at, job.updated_at
-                lines += dump_json([head, new.timer and timer_row(new.timer)]), spec
+                lines += dump_json([head, new.timer and timer_row(new.timer)]).ljust(RESERVED), spec
                 self._counted.append((job.status, len(spec.encode()), job.namespace))
             yield text_parts.split_text("\n".join(lines))
 

@@ -8,7 +8,13 @@ from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.schedule import schedule_from_json
-from tocsin.store.port.documents import Document, DocumentKind, DocumentStore, EncodedJson
+from tocsin.store.port.documents import (
+    Document,
+    DocumentKind,
+    DocumentStore,
+    EncodedJson,
+    ResourceUser,
+)
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts.incidents import request_review
 from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
@@ -45,9 +51,16 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
     """The SQL implementation of ``DocumentStore``."""
 
     list_documents = read_method(load_documents)
-    find_users = read_method(load_users)
-
     measure_documents = read_method(measure_documents)
+
+    @override
+    async def find_users(
+        self, namespace: str, kind: str, name: str | None = None, *, limit: int | None = None
+    ) -> Sequence[ResourceUser]:
+        await self.finish_batch(namespace)
+        return await self._db.read(
+            lambda conn: load_users(conn, namespace, kind, name, limit=limit)
+        )
 
     @override
     async def put_document(
