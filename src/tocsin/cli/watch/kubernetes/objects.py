@@ -1,9 +1,10 @@
 """The few fields of Kubernetes objects that the watcher keeps in memory."""
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, TypedDict
 
 from msgspec import Struct
+from msgspec.json import Decoder
 
 from tocsin.domain.instant import SECOND, Millis, parse_instant
 from tocsin.domain.schedule.cron_syntax_and_day_rule import MACROS
@@ -26,6 +27,43 @@ _FAILURE_REASONS = frozenset(
         "PodFailurePolicy",
     }
 )
+
+
+class _Metadata(TypedDict, total=False):
+    name: str
+    namespace: str
+    uid: str
+    annotations: Any
+    ownerReferences: Any
+    creationTimestamp: Any
+    deletionTimestamp: Any
+
+
+class _Spec(TypedDict, total=False):
+    schedule: Any
+    timeZone: Any
+    suspend: Any
+    renewTime: Any
+    leaseDurationSeconds: Any
+
+
+class _Resource(TypedDict, total=False):
+    metadata: _Metadata
+    spec: _Spec
+    status: Any
+    involvedObject: Any
+    reason: Any
+    message: Any
+    firstTimestamp: Any
+
+
+class _Page(TypedDict):
+    metadata: dict[str, Any]
+    items: list[_Resource]
+
+
+decode_page = Decoder(_Page).decode
+"""Parses only the fields that are read below. Templates and managed fields are most of a list."""
 
 
 class CronJob(Struct, frozen=True):

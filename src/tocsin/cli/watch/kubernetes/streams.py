@@ -12,12 +12,12 @@ from kubernetes.watch import Watch
 
 from kubernetes import client, config
 from tocsin.cli.common.failure import usage_error
-from tocsin.cli.watch.kubernetes.objects import Object
+from tocsin.cli.watch.kubernetes.objects import Object, decode_page
 from tocsin.cli.watch.reporter import log
 
 T = TypeVar("T")
 
-PAGE = 200
+PAGE = 500
 LIST_TIMEOUT = 60
 WATCH_SLACK = 2
 """Seconds by which a watch may outlast its timeout before its data counts as outdated."""
@@ -105,7 +105,7 @@ class Stream(Generic[T]):
         found: dict[str, T] = {}
         query: dict[str, object] = {"limit": PAGE}
         while True:
-            page = json.loads(self._get(query, LIST_TIMEOUT).data)
+            page = decode_page(self._get(query, LIST_TIMEOUT).data)
             for resource in page["items"]:
                 if (value := self.read(resource)) is not None:
                     found[resource["metadata"]["uid"]] = value
