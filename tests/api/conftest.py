@@ -5,13 +5,17 @@ from collections.abc import AsyncIterator
 import pytest
 
 from tests.api.harness import Api, serving
-from tests.support.stores import InMemory
+from tests.support.stores import InMemory, make_store
 from tocsin.store.port import Store
 
 
 @pytest.fixture
-async def store() -> AsyncIterator[Store]:
-    made = InMemory()
+async def store(request: pytest.FixtureRequest) -> AsyncIterator[Store]:
+    if getattr(request, "param", "sqlite") == "sqlite":
+        made: Store = InMemory()
+    else:
+        made = make_store(request.param, request.getfixturevalue("tmp_path"))
+        await made.open()
     yield made
     await made.close()
 

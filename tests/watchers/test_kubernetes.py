@@ -181,6 +181,18 @@ def test_a_pod_that_cannot_start_alerts_once_with_its_reason(scene):
 
 
 @exhaustive
+def test_a_pod_that_no_node_takes_alerts_once_with_its_reason(scene):
+    scene.watch()
+    scene.cluster.create(
+        "backup", "@every 6s", settings={"grace": "8s"}, concurrencyPolicy="Forbid"
+    )
+    condition = {"type": "PodScheduled", "status": "False", "reason": "Unschedulable"}
+    path = f"{scene.cluster.core}/pods/{scene.cluster.pod('backup')}/status"
+    scene.cluster.call("PATCH", path, {"status": {"conditions": [condition]}})
+    scene.assert_one_alert("backup", "never_reported", "Unschedulable")
+
+
+@exhaustive
 def test_a_refused_pod_alerts_once_with_its_reason(scene):
     labels = {"pod-security.kubernetes.io/enforce": "restricted"}
     scene.cluster.call("PATCH", scene.cluster.core, {"metadata": {"labels": labels}})
@@ -211,7 +223,7 @@ def test_a_retry_that_succeeds_and_a_suspended_cron_job_do_not_alert(scene):
 
 
 @exhaustive
-def test_a_rolling_deploy_of_the_watcher_and_its_rollback_do_not_alert(scene):
+def test_a_rolling_deploy_and_its_rollback_do_not_alert(scene):
     old = scene.watch()
     pod = begin(scene, "backup")
     scene.cluster.start(pod)
@@ -224,8 +236,12 @@ def test_a_rolling_deploy_of_the_watcher_and_its_rollback_do_not_alert(scene):
     wait_zone("Asia/Tokyo")
     old.terminate()
     assert old.wait(30) == 0
+    scene.cluster.create("added")
+    scene.wait("added", "new")
     scene.watch()
+    scene.cluster.call("DELETE", f"{scene.cluster.batch}/cronjobs/added")
     wait_zone("UTC")
+    scene.wait("added", "paused")
     scene.cluster.finish(pod)
     scene.wait_report("backup", "succeeded")
     new.terminate()

@@ -2,10 +2,12 @@
 
 import pytest
 
+from tests.api.databases import ON_EACH_DATABASE
 from tests.api.monitors.single_monitor import SYNC, ping_url, send, wait_until
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tocsin.domain.instant import format_instant
 
+pytestmark = ON_EACH_DATABASE
 SCHEDULES = [{"cron": "0 * * * *"}, {"every": "1h"}]
 
 

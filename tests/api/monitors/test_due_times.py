@@ -2,10 +2,12 @@
 
 import pytest
 
+from tests.api.databases import ON_EACH_DATABASE
 from tests.api.monitors.single_monitor import SYNC, ping_url, send, wait_until
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tocsin.domain.instant import format_instant
 
+pytestmark = ON_EACH_DATABASE
 NIGHTLY = {"cron": "0 2 * * *"}
 DUE = NOW + 2 * HOUR
 

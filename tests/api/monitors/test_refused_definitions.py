@@ -3,8 +3,10 @@
 import pytest
 
 from tests.api.access.callers import guarded
+from tests.api.databases import ON_EACH_DATABASE
 from tests.api.monitors.single_monitor import SYNC, ping_url, send
 
+pytestmark = ON_EACH_DATABASE
 SATURDAY = {"cron": "0 0 * * saturday"}
 
 

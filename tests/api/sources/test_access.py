@@ -1,10 +1,12 @@
 """Who may update a source, and how sources combine with files and with jobs that wait."""
 
 from tests.api.access.callers import guarded
+from tests.api.databases import ON_EACH_DATABASE
 from tests.api.harness import JOBS, KEYS
 from tests.api.sources.inventories import LOAD, SHOP, entry, healths, inventory, send
 from tests.support.build import DAY
 
+pytestmark = ON_EACH_DATABASE
 PING = {"role": "operator", "actions": ["ping"]}
 
 

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.api.databases import ON_EACH_DATABASE
 from tests.api.harness import serving
 from tests.api.sources.inventories import (
     LOAD,
@@ -18,6 +19,7 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import SECOND, format_instant
 from tocsin.domain.sources.names import monitor_name
 
+pytestmark = ON_EACH_DATABASE
 MANUAL = ROOT / "docs/monitoring/sources.md"
 UNCHANGED = {"created": 0, "updated": 0, "removed": 0}
 

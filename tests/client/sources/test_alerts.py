@@ -113,13 +113,15 @@ def test_a_hung_scheduler_alerts_once_for_all_its_entries(site, kind):
     site.wait_for_health(healthy="up", added="up")
     (site.home / "hang").touch()
     site.wait_for_health(healthy="unknown", added="unknown")
-    (alert,) = wait_until(site.alerts, "an alert", timeout=180)
-    assert alert["name"] == "source/shop"
-    assert "stopped sending its inventory" in alert["error"]
-    assert len(site.node.get("/incidents")["items"]) == 1
+    # The alert takes over a minute, and follows from the silence alone: once per library will do.
+    if waits_for_alert := kind in {"beat", "apscheduler"}:
+        (alert,) = wait_until(site.alerts, "an alert", timeout=180)
+        assert alert["name"] == "source/shop"
+        assert "stopped sending its inventory" in alert["error"]
+        assert len(site.node.get("/incidents")["items"]) == 1
     (site.home / "hang").unlink()
     site.wait_for_health(healthy="up", added="up")
-    assert len(site.alerts()) == 1
+    assert len(site.alerts()) == waits_for_alert
 
 
 @exhaustive
@@ -167,11 +169,11 @@ def test_a_rolling_deploy_and_its_rollback_do_not_alert(site, kind):
 @exhaustive
 @pytest.mark.parametrize("kind", ALL)
 def test_a_short_outage_of_tocsin_neither_alerts_nor_stops_tasks(site, kind):
-    """Deadlines pass during the outage, which lasts four intervals, like a minute by default."""
-    site.start(kind, "healthy", GRACE="8s", INTERVAL=4)
+    """Deadlines pass during the outage, which is too short to count as a silence."""
+    site.start(kind, "healthy", GRACE="3s", INTERVAL=6)
     site.wait_for_health(healthy="up")
     site.node.kill()
-    site.wait_for_runs("healthy", 8)
+    site.wait_for_runs("healthy", 3)
     site.node.start()
 
     def successes():

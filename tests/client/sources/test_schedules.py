@@ -13,6 +13,7 @@ from django_celery_beat.tzcrontab import TzAwareCrontab
 from redbeat import RedBeatSchedulerEntry
 from redbeat.decoder import RedBeatJSONEncoder
 
+from tests.support.monitors import Watching
 from tocsin.client.sources import apscheduler_entries, celery_entries
 from tocsin.domain.schedule.parsing import parse_schedule
 
@@ -56,7 +57,7 @@ def expected_times(translated):
 
 
 def assert_agree(translated, actual, zone):
-    """No run is expected in vain, except within `clock_change_grace`; others only at a change."""
+    """The times differ only at a clock change, and a monitor of the actual runs never alerts."""
 
     def is_at_change(second):
         around = (datetime.fromtimestamp(second + shift, ZoneInfo(zone)) for shift in (-7200, 7200))
@@ -69,6 +70,11 @@ def assert_agree(translated, actual, zone):
         assert is_at_change(second), f"{when} differs; expected: {second in expected}"
         if second in expected:
             assert any(0 < run - second <= 3_600 for run in actual), f"no run near {when}"
+    created = int(START.timestamp() * 1_000)
+    monitor = Watching(parse_schedule(translated, now=created), at=created)
+    for second in sorted(actual):
+        monitor.look(second * 1_000).succeed(second * 1_000)
+    assert monitor.signals == []
 
 
 def beat_times(cron, clock):
