@@ -1,7 +1,4 @@
-"""The most expensive requests that are known for each route.
-
-Missing are the edits that docs/operations/limits.md lists as growing with the stored jobs.
-"""
+"""The most expensive requests that are known for each route."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -106,6 +103,14 @@ def phases(
             _request("chains of 100", "PUT", "/jobs:batch", {"jobs": chains}),
         ]
 
+    def calendar_edits() -> Sequence[Request]:
+        users = jobs(10_000, "office", schedule={**YEARLY, "calendar": "office"})
+        return [
+            _request("no dates", "PUT", "/calendars/office", {}),
+            _request("its jobs", "PUT", "/jobs:batch", {"jobs": users}),
+            _request("for 10,000 jobs", "PUT", "/calendars/office", {"closed": ["2031-01-02"]}),
+        ]
+
     def large_definitions() -> Sequence[Request]:
         params = {
             f"p{number}": {"pattern": rf"\p{{L}}{{{number + 25}}}|", "default": ""}
@@ -127,6 +132,7 @@ def phases(
     yield "plans", plans
     yield "rehearsals and imports", rehearsals
     yield "batches", batches
+    yield "calendar edits", calendar_edits
     yield "large definitions", large_definitions
     yield "every read", lambda: list(_reads(document))
     yield "every body", lambda: list(_full_bodies(document))

@@ -7,6 +7,7 @@ import pytest
 
 from tests.api.harness import JOBS, serving
 from tests.support.scale import sampled
+from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.deadlines import check_deadlines
 
 BERLIN = ZoneInfo("Europe/Berlin")
@@ -212,3 +213,30 @@ async def test_a_schedule_is_not_stored_with_outdated_days(
     refusal = await api.ask("PUT", f"/api/v1/{resource}", status=409, json=body)
     assert "the calendar office was changed" in refusal.json()["detail"]
     assert (await api.client.put(f"/api/v1/{resource}", json=body)).is_success
+
+
+@pytest.mark.parametrize("interrupted", [False, True])
+async def test_an_edit_reaches_many_users_in_turn_and_the_next_run_first(
+    api, monkeypatch, interrupted
+):
+    def fail(*_, **__):
+        raise StoreUnavailable("the database is gone")
+
+    monkeypatch.setattr("tocsin.store.sql.calendars.outdated_users.MAX_WRITE_COST", 1)
+    for name, day in (("late", 26), ("pay", 25)):
+        await api.create(name=name, schedule=PAYDAY | {"cron": f"0 7 {day} * *"})
+    child = {"name": "child", "after": ["late"], "target": {"url": "https://example.com/"}}
+    await api.ask("POST", JOBS, status=201, json=child)
+    await api.ask("PUT", MONITOR, status=201, json={"schedule": PAYDAY | {"cron": "0 7 26 * *"}})
+    with monkeypatch.context() as patch:
+        if interrupted:
+            patch.setattr(type(api.store), "_finish_calendar", fail)
+        await close(api, "02-25", "02-26")
+    assert await next_run(api) == "03-25 07:00"
+    if interrupted:
+        assert local((await api.get(f"{JOBS}/late"))["next_fire_at"]) == "02-26 07:00"
+        await api.store.finish_large_writes(api.clock.now)
+    assert await run(api, "02-26 07:00") == []
+    for name in ("late", "child"):
+        assert local((await api.get(f"{JOBS}/{name}"))["next_fire_at"]) == "03-26 07:00"
+    assert await health(api, "02-27 12:00") == "new"

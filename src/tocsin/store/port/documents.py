@@ -2,7 +2,8 @@
 
 Each schedule that names a calendar holds a copy of its days, and the store keeps the copies equal:
 
-- ``put_document`` applies ``domain.calendars.edits`` to the calendar's users, in its transaction.
+- ``put_document`` applies ``domain.calendars.edits`` to the calendar's users: in its transaction
+  to the 200 or so that are due first, and to the others before it returns.
 - ``delete_document`` raises ``Conflict`` for a calendar that has users.
 - Saving a job, monitor or silence with an outdated copy raises ``Conflict``.
 """

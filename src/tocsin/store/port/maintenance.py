@@ -163,7 +163,8 @@ class MaintenanceStore(MetadataReader, Protocol):
     async def finish_large_writes(self, now: Millis) -> None:
         """Clean up after writes in several transactions that a crash or an error has interrupted.
 
-        Inserts the rest of each batch of jobs that was committed, and deletes what was not.
+        Inserts the rest of each batch of jobs that was committed, and deletes what was not. Gives
+        the new days of calendars to their remaining users.
         """
 
     async def stats(

@@ -1,8 +1,9 @@
 """The check that a schedule which is being saved has its calendar's present days."""
 
 from collections.abc import Iterable
+from typing import Any
 
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection, Select, select
 
 from tocsin.domain.errors import Conflict
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
@@ -11,13 +12,21 @@ from tocsin.domain.schedule import Schedule
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.resources.tables import documents
 
+_CALENDAR = select(documents.c.data).filter_by(kind=DocumentKind.CALENDAR.value)
+
 
 def load_open_days(conn: Connection, namespace: str, name: str, *, shared: bool) -> str | None:
     """Lock a calendar until the commit, and return its encoded days; ``None`` if it is missing."""
-    query = select(documents.c.data).filter_by(
-        kind=DocumentKind.CALENDAR.value, namespace=namespace, name=name
-    )
-    data = conn.scalar(query.with_for_update(read=shared))
+    return _read_open_days(conn, _CALENDAR.with_for_update(read=shared), namespace, name)
+
+
+def peek_open_days(conn: Connection, namespace: str, name: str) -> str | None:
+    """Like ``load_open_days``, without a lock."""
+    return _read_open_days(conn, _CALENDAR, namespace, name)
+
+
+def _read_open_days(conn: Connection, query: Select[Any], namespace: str, name: str) -> str | None:
+    data = conn.scalar(query.filter_by(namespace=namespace, name=name))
     return None if data is None else str(load_json(data)["open_days"])
 
 

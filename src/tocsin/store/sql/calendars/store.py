@@ -19,6 +19,8 @@ from tocsin.domain.schedule.open_days import OpenDays, decode_open_days
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.alerts.signals import request_subject_review
+from tocsin.store.sql.calendars.outdated_users import OutdatedUser, is_outdated
+from tocsin.store.sql.calendars.stale_copies import load_open_days
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.common.transaction import Transaction
@@ -27,7 +29,8 @@ from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import revise_waiting_executions
 from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.jobs.tables import jobs, timers
+from tocsin.store.sql.executions.unfinished import READ_JOB
+from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs, timers
 from tocsin.store.sql.monitors.changes import save_monitor_updates
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches
@@ -35,7 +38,6 @@ from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.resources.users import (
     load_calendar_silences,
     load_users,
-    select_job_candidates,
     select_monitor_candidates,
 )
 from tocsin.store.sql.stats import counters
@@ -57,9 +59,8 @@ def require_unused_calendar(conn: Connection, namespace: str, name: str) -> None
         )
 
 
-def update_calendar_users(tx: Transaction, calendar: Document) -> None:
-    """Give a calendar's days to its users, and revise their timers, deadlines and waiting runs."""
-    conn = tx.conn
+def update_silences(conn: Connection, calendar: Document) -> None:
+    """Give a calendar's new days to the silences that use it."""
     namespace, name, now = calendar.namespace, calendar.name, calendar.updated_at
     days = decode_open_days(str(calendar.data["open_days"]))
     silences = {"kind": DocumentKind.SILENCE.value, "namespace": namespace}
@@ -68,8 +69,20 @@ def update_calendar_users(tx: Transaction, calendar: Document) -> None:
         recurring = edit_schedule(schedule, days, now + 1).schedule.to_stored_json()
         data = dump_json({**document.data, "recurring": recurring})
         conn.execute(update(documents).filter_by(**silences, name=document.name).values(data=data))
-    steps = _update_monitors(tx, namespace, name, days, now)
-    edited = _update_jobs(tx, calendar, days)
+
+
+def update_users(
+    tx: Transaction, namespace: str, name: str, users: Sequence[OutdatedUser], now: Millis
+) -> None:
+    """Give a calendar's days to some users, and revise their timers, deadlines and waiting runs."""
+    conn = tx.conn
+    if (encoded := load_open_days(conn, namespace, name, shared=True)) is None:
+        return
+    days = decode_open_days(encoded)
+    monitor_ids = [user.id for user in users if not user.is_job]
+    steps = _update_monitors(tx, namespace, name, days, now, ids=monitor_ids) if monitor_ids else []
+    job_ids = [user.id for user in users if user.is_job]
+    edited = _update_jobs(tx, namespace, name, days, now, job_ids=job_ids)
     lock_dependencies(conn)  # Now, because the caller goes on to lock the incidents.
     for monitor, before, step in steps:
         edited.append(monitor.id)
@@ -78,15 +91,22 @@ def update_calendar_users(tx: Transaction, calendar: Document) -> None:
     tx.dependency_work(now).with_new_days += edited
 
 
-def _update_jobs(tx: Transaction, calendar: Document, days: OpenDays) -> list[str]:
+def _update_jobs(
+    tx: Transaction,
+    namespace: str,
+    name: str,
+    days: OpenDays,
+    now: Millis,
+    *,
+    job_ids: Sequence[str],
+) -> list[str]:
     conn = tx.conn
-    namespace, name, now = calendar.namespace, calendar.name, calendar.updated_at
-    candidates = select_job_candidates(conn, namespace, calendar.kind, name)
+    candidates = select(*READ_JOB).where(text(NOT_DELETED))
     before: list[counters.CountedJob] = []
     after: list[counters.CountedJob] = []
     edited: list[str] = []
     ended: list[Execution] = []
-    for ids in sorted_chunks(conn.scalars(candidates.with_only_columns(jobs.c.id)).all()):
+    for ids in sorted_chunks(job_ids):
         # Lock the timers before the jobs, in the same order as claims.
         lock_timers = select(timers.c.job_id, timers.c.fire_at).where(timers.c.job_id.in_(ids))
         conn.execute(lock_timers.order_by(timers.c.job_id).with_for_update())
@@ -97,7 +117,7 @@ def _update_jobs(tx: Transaction, calendar: Document, days: OpenDays) -> list[st
         live = select(executions.c.job_id).where(executions.c.job_id.in_(ids), text(LIVE))
         unfinished = set(conn.scalars(live.distinct()))
         rows, new_timers = [], []
-        for old in _load_jobs(conn, candidates.where(jobs.c.id.in_(ids)), name):
+        for old in _load_jobs(conn, candidates.where(jobs.c.id.in_(ids)), name, days):
             job, timer = edit_job(old, fires.get(old.id), days, now)
             edited.append(job.id)
             if job.id in unfinished:
@@ -132,13 +152,17 @@ def _changed_columns(job: Job) -> dict[str, Any]:
 
 
 def _update_monitors(
-    tx: Transaction, namespace: str, name: str, days: OpenDays, now: Millis
+    tx: Transaction, namespace: str, name: str, days: OpenDays, now: Millis, *, ids: Sequence[str]
 ) -> list[tuple[Monitor, MonitorState, MonitorUpdate]]:
-    query = select_monitor_candidates(namespace, name).order_by(monitors.c.id)
+    query = (
+        select_monitor_candidates(namespace, name)
+        .where(monitors.c.id.in_(ids))
+        .order_by(monitors.c.id)
+    )
     # Read again after the lock: a concurrent edit changes the row that is not locked.
     tx.conn.execute(query.with_for_update(of=watches))
     steps = []
-    for one in _load_monitors(tx.conn, query, name):
+    for one in _load_monitors(tx.conn, query, name, days):
         monitor, step = edit_monitor(one.monitor, one.state, days, now)
         steps.append((monitor, one.state, step))
         if one.state.alerting:
@@ -150,17 +174,17 @@ def _update_monitors(
     return steps
 
 
-def _load_jobs(conn: Connection, query: Select[Any], name: str) -> Sequence[Job]:
+def _load_jobs(conn: Connection, query: Select[Any], name: str, days: OpenDays) -> Sequence[Job]:
     found = []
     for row in conn.execute(query):
         with suppress(StoreCorrupt):  # The error is reported when the job is read.
             found.append(job_from_row(row))
-    return [job for job in found if job.spec.schedule.calendar == name]
+    return [job for job in found if is_outdated(job.spec.schedule, name, days)]
 
 
-def _load_monitors(conn: Connection, query: Select[Any], name: str) -> Iterator[MonitorWithState]:
+def _load_monitors(
+    conn: Connection, query: Select[Any], name: str, days: OpenDays
+) -> Iterator[MonitorWithState]:
     for one in map(try_decode_monitor, conn.execute(query).all()):
-        if isinstance(one, MonitorWithState):
-            schedule = one.monitor.spec.schedule
-            if schedule is not None and schedule.calendar == name:
-                yield one
+        if isinstance(one, MonitorWithState) and is_outdated(one.monitor.spec.schedule, name, days):
+            yield one

@@ -1,13 +1,18 @@
 """The SQL implementation of ``DocumentStore``."""
 
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+import asyncio
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import asynccontextmanager, suppress
+from functools import partial
 
 from sqlalchemy import Connection, delete
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.errors import StoreError
+from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import schedule_from_json
+from tocsin.domain.schedule.open_days import decode_open_days
 from tocsin.store.port.documents import (
     Document,
     DocumentKind,
@@ -22,8 +27,14 @@ from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
 from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import incidents
-from tocsin.store.sql.calendars.stale_copies import load_open_days, require_current_calendars
-from tocsin.store.sql.calendars.store import require_unused_calendar, update_calendar_users
+from tocsin.store.sql.calendars import outdated_users
+from tocsin.store.sql.calendars.outdated_users import OutdatedUser
+from tocsin.store.sql.calendars.stale_copies import (
+    load_open_days,
+    peek_open_days,
+    require_current_calendars,
+)
+from tocsin.store.sql.calendars.store import require_unused_calendar, update_silences, update_users
 from tocsin.store.sql.common import text_parts
 from tocsin.store.sql.common.base import read_method, write_transaction
 from tocsin.store.sql.common.rows import dump_json, sanitize_text
@@ -66,6 +77,8 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
     async def put_document(
         self, document: Document, *, if_version: int | None, audit: Sequence[AuditEntry] = ()
     ) -> bool:
+        if document.kind is DocumentKind.CALENDAR:
+            return await self._put_calendar(document, if_version, audit)
         async with self._replacing_text(document.kind, document.namespace, document.name):
             record, size = document.data, PARTS_PER_TRANSACTION
             if not (
@@ -78,6 +91,55 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
             sections = (parts[start : start + size] for start in range(0, len(parts), size))
             async with self._staged_text(key, sections, document.updated_at):
                 return await self._put_row(document, key, if_version, audit)
+
+    async def _put_calendar(
+        self, calendar: Document, if_version: int | None, audit: Sequence[AuditEntry]
+    ) -> bool:
+        """Store a calendar with the users that are due first, and then update the others."""
+        namespace, name = calendar.namespace, calendar.name
+        days, now = (
+            decode_open_days(str(calendar.data["open_days"])),
+            _start_clock(calendar.updated_at),
+        )
+        find = partial(
+            outdated_users.find_outdated_users, namespace=namespace, calendar=name, days=days
+        )
+        parts = [] if if_version is None else await self._db.read(find)
+        stored = await self._put_row(
+            calendar, None, if_version, audit, users=parts[0] if parts else ()
+        )
+        if stored:
+            with suppress(StoreError):  # It is saved, and `finish_large_writes` continues.
+                await self._finish_calendar(namespace, name, now)
+        return stored
+
+    async def _finish_calendar(self, namespace: str, name: str, now: Callable[[], Millis]) -> None:
+        def find(conn: Connection) -> tuple[str | None, list[Sequence[OutdatedUser]]]:
+            mark = outdated_users.load_mark(conn, namespace, name)
+            days = mark and peek_open_days(conn, namespace, name)
+            if not days:
+                return mark, []
+            return mark, outdated_users.find_outdated_users(
+                conn, namespace, name, decode_open_days(days)
+            )
+
+        # No later write can add an outdated user: see `require_current_calendars`.
+        mark, parts = await self._db.read(find)
+        for part in parts:
+            await self._write(
+                partial(update_users, namespace=namespace, name=name, users=part, now=now())
+            )
+        if mark is not None:
+            await self._db.write(
+                lambda conn: outdated_users.remove_mark(conn, namespace, name, mark)
+            )
+
+    @override
+    async def finish_large_writes(self, now: Millis) -> None:
+        clock = _start_clock(now)
+        for namespace, name in await self._db.read(outdated_users.list_marked_calendars):
+            await self._finish_calendar(namespace, name, clock)
+        await super().finish_large_writes(now)
 
     @override
     async def delete_document(
@@ -106,6 +168,8 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
         text_key: str | None,
         if_version: int | None,
         audit: Sequence[AuditEntry],
+        *,
+        users: Sequence[OutdatedUser] = (),
     ) -> bool:
         conn = tx.conn
         if document.kind is DocumentKind.CALENDAR:
@@ -132,7 +196,11 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
         stored = put_if_version(conn, documents, row, if_version)
         if stored:
             if changes_days:
-                update_calendar_users(tx, document)
+                outdated_users.mark_edited(
+                    conn, document.namespace, document.name, document.version
+                )
+                update_silences(conn, document)
+                update_users(tx, document.namespace, document.name, users, document.updated_at)
             _request_incident_review(tx, document.namespace)
             if document.kind is DocumentKind.DIGEST:
                 discard_digest_message(conn, document.namespace, document.name, deleted=False)
@@ -194,3 +262,10 @@ def _request_incident_review(tx: Transaction, namespace: str) -> None:
     """Schedule a re-evaluation of a namespace's open incidents after a configuration change."""
     lock_incidents(tx.conn)
     request_review(tx, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)
+
+
+def _start_clock(start: Millis) -> Callable[[], Millis]:
+    """Return a clock that runs on from an instant. The store has none of its own."""
+    monotonic = asyncio.get_running_loop().time
+    began = monotonic()
+    return lambda: start + int(1_000 * (monotonic() - began))
