@@ -64,7 +64,7 @@ def test_a_backfill_shows_its_periods_and_its_childrens_results(
         node.post("/jobs/orders/backfills", days, expect=202)
         page = visit().open("/jobs/orders")
         panel = page.get_by_role("region", name="Backfill")
-        expect(panel).to_contain_text("Failed7 of 7 periods succeededA child has periods that did")
+        expect(panel).to_contain_text("FailedA later job did not succeed. This job: 7 of 7 periods")
         expect(panel.get_by_role("listitem")).to_contain_text(re.compile("billing.*7 failed"))
         expect(panel).to_contain_text("2024-12-21 03:00 to 2024-12-27 03:00")
         children = page.get_by_role("region", name="Children", exact=True)

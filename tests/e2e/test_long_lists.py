@@ -307,3 +307,22 @@ def test_filters_of_executions_find_nothing_quickly(visit: VisitFactory, stock: 
     page.get_by_role("option", name="Host not found").click()
     expect(page.get_by_text("No executions match")).to_be_visible()
     assert len(traffic.asked) <= 3, json.dumps(traffic.asked)
+
+
+def test_a_link_opens_a_page_at_its_top_and_back_restores_the_position(
+    visit: VisitFactory, node: Tocsin
+) -> None:
+    node.create([{"schedule": {"cron": "0 3 1 1 *"}, "target": {"url": "https://example.com/a"}}])
+    page = visit().open("/jobs/new")
+    jobs = page.get_by_role("navigation", name="Pages").get_by_role("link", name="Jobs")
+    unnamed_job = page.get_by_role("link", name="POST https://example.com/a", exact=True)
+    create = page.get_by_role("button", name="Create job")
+    create.scroll_into_view_if_needed()
+    jobs.click()
+    expect(unnamed_job).to_be_visible()
+    page.go_back()
+    expect(create).to_be_in_viewport()
+    jobs.click()
+    page.get_by_role("link", name="New job").click()
+    expect(create).to_be_visible()
+    expect(page.get_by_role("heading", name="New job")).to_be_in_viewport()

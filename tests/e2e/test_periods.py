@@ -101,6 +101,24 @@ def test_the_trigger_of_a_parent_offers_to_run_its_chain(visit: VisitFactory, no
         expect(page.get_by_role("gridcell", name=": Done.")).to_have_count(4)
 
 
+def test_the_shortcut_and_the_job_list_offer_the_chain(
+    visit: VisitFactory, service: Service
+) -> None:
+    look = visit()
+    page = look.open("/jobs/load")
+    backfill = page.get_by_role("region", name="Backfill")
+    expect(backfill).to_contain_text("reportBlocked0 of 2 periods succeeded")
+    page.keyboard.press("t")
+    expect(page.get_by_role("dialog")).to_contain_text("load, then report")
+    page.keyboard.press("Escape")
+    look.navigate("/jobs")
+    page.get_by_role("button", name="Actions for extract").click()
+    page.get_by_role("menuitem", name="Trigger now").click()
+    page.get_by_role("button", name="Run the chain").click()
+    expect(page).to_have_url(re.compile("/jobs/extract$"))
+    wait_until(lambda: called_jobs(service) == list(CHAIN), "the chain has run")
+
+
 def test_the_grid_is_used_by_keyboard_and_on_a_phone(
     visit: VisitFactory, node: Tocsin, service: Service
 ) -> None:

@@ -22,7 +22,7 @@ import {
 } from "@tabler/icons-react";
 import { useQuery, useQueryClient } from "@tanstack/react-query";
 import { lazy, Suspense, useEffect, useRef, useState } from "react";
-import { Outlet, ScrollRestoration, useLocation } from "react-router";
+import { Outlet, useLocation } from "react-router";
 import { openIncidentsQuery } from "../alerts/queries";
 import { useLiveState } from "../api/liveContext";
 import { isLongSearch } from "../api/pages";
@@ -36,6 +36,7 @@ import { ManualLink } from "./ManualLink";
 import { MissingNamespace } from "./MissingNamespace";
 import { NamespaceSelect } from "./NamespaceSelect";
 import { MainMenu, PAGE_ICONS, SectionTabs } from "./Navigation";
+import { PageScroll } from "./PageScroll";
 import { useShortcuts } from "./shortcuts";
 import { Tooltips } from "./Tooltips";
 
@@ -125,7 +126,7 @@ export function Shell() {
         {help && <ShortcutHelp items={items} onClose={() => setHelp(false)} />}
       </Suspense>
       <Announcer />
-      <ScrollRestoration getKey={(location) => location.pathname} />
+      <PageScroll />
     </>
   );
 }

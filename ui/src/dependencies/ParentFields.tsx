@@ -60,8 +60,8 @@ export function ParentFields({ editor }: { editor: Editor<JobForm, JobOut> }) {
       />
       {follows && (
         <p className="dim" style={{ gridColumn: "1 / -1", margin: 0 }}>
-          The job has the schedule and time zone of {first ?? "its first parent"}. Each run starts
-          when all its parents have done that period.
+          The job has the schedule and time zone of {first ?? "the first job above"}. Each run
+          starts when the jobs above have succeeded for the same scheduled time.
         </p>
       )}
       {!follows && first && (

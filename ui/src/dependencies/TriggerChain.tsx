@@ -52,14 +52,12 @@ export function TriggerChain({
   const unlisted = children.length - LISTED_JOBS;
   return (
     <div className="grid">
-      <div>
-        The jobs after {job.name} follow its scheduled periods. A trigger does not start them.
-      </div>
+      <div>Other jobs run after {job.name}. Triggering only this job does not start them.</div>
       {chain.isPending && <SkeletonLines count={2} />}
       {preview && period ? (
         <div className="wrap" role="status">
-          <strong>The chain</strong> runs the latest period,{" "}
-          {formatPeriod(period, preview.timezone)}, even if it is done:{" "}
+          <strong>The chain</strong> runs as a backfill of the latest scheduled time,{" "}
+          {formatPeriod(period, preview.timezone)}, even if that has already run:{" "}
           {[job.name, ...children.slice(0, LISTED_JOBS)].join(", then ")}
           {unlisted > 0 && ` and ${count(unlisted, "more job")}`}.{" "}
           {job.delivery === "at_most_once" && AT_MOST_ONCE_WARNING}

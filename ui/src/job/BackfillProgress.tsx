@@ -1,3 +1,4 @@
+import { IconHourglass } from "@tabler/icons-react";
 import type { BackfillOut } from "../api/schema";
 import { StateBadge } from "../components/State";
 import { count } from "../lib/text";
@@ -6,12 +7,26 @@ import "./backfill.css";
 export type Progress = Pick<BackfillOut, "state" | "total" | "succeeded" | "failed" | "blocked">;
 
 /** The state and the counts of one job's backfill. */
-export function BackfillSummary({ progress }: { progress: Progress }) {
+export function BackfillSummary({
+  progress,
+  note,
+}: {
+  progress: Progress;
+  note?: string | undefined;
+}) {
   const { state, total, succeeded, failed, blocked } = progress;
   return (
     <>
-      <StateBadge state={state === "running" ? "claimed" : state} />
+      {state === "failed" && failed === 0 && blocked > 0 ? (
+        <span className="state tone-warn">
+          <IconHourglass size={14} stroke={2.25} aria-hidden="true" />
+          Blocked
+        </span>
+      ) : (
+        <StateBadge state={state === "running" ? "claimed" : state} />
+      )}
       <span>
+        {note && `${note} This job: `}
         {total === 0
           ? "No extra run needed"
           : `${succeeded.toLocaleString("en")} of ${count(total, "period")} succeeded`}

@@ -25,9 +25,9 @@ const MAX_CHILDREN_SHOWN = 5;
 
 /** Why the state that is shown differs from that of the job's own periods. */
 const CHILD_NOTES: Partial<Record<BackfillState, string>> = {
-  running: "Children are still running.",
-  failed: "A child has periods that did not succeed.",
-  cancelled: "A child's backfill was cancelled.",
+  running: "Later jobs have not finished.",
+  failed: "A later job did not succeed.",
+  cancelled: "A later job's backfill was cancelled.",
 };
 
 /** Causes first: jobs that failed themselves, then those that they blocked. */
@@ -69,8 +69,10 @@ export function JobBackfill({ jobId }: { jobId: string }) {
       >
         <div className="grid" style={{ gap: 8 }}>
           <div className="backfill-status">
-            <BackfillSummary progress={{ ...backfill, state: overall }} />
-            {overall !== backfill.state && <span>{CHILD_NOTES[overall]}</span>}
+            <BackfillSummary
+              progress={{ ...backfill, state: overall }}
+              note={overall === backfill.state ? undefined : CHILD_NOTES[overall]}
+            />
             {next && backfill.execution_id && (
               <Link className="link" to={`/executions/${backfill.execution_id}`}>
                 Now at {period(next)}

@@ -16,7 +16,6 @@ import {
   IconTrash,
   IconX,
 } from "@tabler/icons-react";
-import { useQueryClient } from "@tanstack/react-query";
 import { Link, useNavigate } from "react-router";
 import { Links } from "../alerts/Links";
 import { SilenceMenu } from "../alerts/SilenceMenu";
@@ -27,8 +26,7 @@ import { LinkButton } from "../components/LinkButton";
 import { StatusBadge } from "../components/State";
 import { usePageShortcuts } from "../components/shortcuts";
 import { useJobActions } from "../components/useJobActions";
-import { dependenciesQuery } from "../dependencies/query";
-import { TriggerChain } from "../dependencies/TriggerChain";
+import { useChainOffer } from "../dependencies/useChainOffer";
 import { canTrigger } from "../jobs/query";
 import { jobTitle } from "../jobs/title";
 import { copyText } from "../lib/copy";
@@ -43,13 +41,11 @@ import { BackfillForm } from "./BackfillForm";
 
 /** The header of a job's page, with its name, status and actions. */
 export function JobHeader({ job }: { job: Job }) {
-  const client = useQueryClient();
   const navigate = useNavigate();
   const { refusal } = useSession();
   const connection = useConnection();
   const zone = useZone();
   const [backfilling, backfillDialog] = useDisclosure();
-  const [choosingChain, chainDialog] = useDisclosure();
   const { confirmAndRun, run, runFromShortcut, triggerWithOptions } = useJobActions((action) => {
     if (action === "remove") void navigate("/jobs");
   });
@@ -57,16 +53,6 @@ export function JobHeader({ job }: { job: Job }) {
   const paused = job.status === "paused";
   const pausable = paused || job.status === "active";
   const triggerable = canTrigger(job);
-  const trigger = () => confirmAndRun("trigger", [job]);
-  const triggerOrOfferChain = async () => {
-    // The children of a job without a schedule follow its triggers.
-    const mayLeadChain = job.next_fire_at !== null && refusal("retry") === null;
-    const links = mayLeadChain
-      ? await client.fetchQuery({ ...dependenciesQuery(job), retry: false }).catch(() => null)
-      : null;
-    if (links?.children.length) chainDialog.open();
-    else trigger();
-  };
   const repair = useRepair();
   const grid = useLiveGrid(job.id);
   // A repair omits paused jobs.
@@ -74,6 +60,10 @@ export function JobHeader({ job }: { job: Job }) {
     triggerable &&
     !paused &&
     (job.failing_since !== null || (grid !== undefined && hasWorkToRepair(grid, job.id)));
+  const chain = useChainOffer({
+    repairable,
+    onTriggerAlone: () => confirmAndRun("trigger", [job]),
+  });
   const path = `/jobs/${encodeURIComponent(job.name)}`;
   const toggleAction = paused ? "resume" : "pause";
   const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
@@ -81,7 +71,10 @@ export function JobHeader({ job }: { job: Job }) {
   const managed = job.managed_by && `Edit it in the file of the runner ${job.managed_by}.`;
   const editRefusal = defineRefusal ?? managed ?? null;
   usePageShortcuts({
-    t: () => refusal("trigger") === null && triggerable && runFromShortcut("trigger", job),
+    t: () =>
+      refusal("trigger") === null &&
+      triggerable &&
+      void chain.offer(job, () => runFromShortcut("trigger", job)),
     p: () => refusal(toggleAction) === null && pausable && runFromShortcut(toggleAction, job),
     e: () => editRefusal === null && void navigate(`${path}/edit`),
   });
@@ -138,7 +131,7 @@ export function JobHeader({ job }: { job: Job }) {
               variant={repairable ? "default" : "filled"}
               leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
               disabled={disabled || !triggerable}
-              onClick={triggerOrOfferChain}
+              onClick={() => chain.offer(job)}
             >
               Trigger now
             </Button>
@@ -288,17 +281,7 @@ export function JobHeader({ job }: { job: Job }) {
       >
         <BackfillForm job={job} onDone={backfillDialog.close} />
       </Modal>
-      <Modal opened={choosingChain} onClose={chainDialog.close} title={`Trigger ${jobTitle(job)}`}>
-        <TriggerChain
-          repairable={repairable}
-          job={job}
-          onDone={chainDialog.close}
-          onTriggerAlone={() => {
-            chainDialog.close();
-            trigger();
-          }}
-        />
-      </Modal>
+      {chain.dialog}
       {repair.dialog}
     </div>
   );

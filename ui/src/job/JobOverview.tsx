@@ -37,7 +37,8 @@ export function JobOverview({ job }: { job: JobOut }) {
       <section className="panel" aria-label="Statistics">
         <div className="panel-head" style={{ alignItems: "center" }}>
           <div className="grow">
-            <h2>{job.schedule.description}</h2>
+            {/* Without a description, the page's header already shows the schedule. */}
+            <h2>{job.description ? job.schedule.description : "Statistics"}</h2>
             <div className="dim wrap">{TARGETS[kindOf(job.target)].summary(job.target)}</div>
           </div>
           <div className="aside">

@@ -11,6 +11,7 @@ import { rowStyle } from "../components/WindowRows";
 import { hrefOf } from "../lib/namespace";
 import { percent } from "../lib/text";
 import { formatMillis } from "../lib/time";
+import { jobTitle } from "./title";
 
 export interface RowHandlers {
   toggle: (job: JobOut) => void;
@@ -55,7 +56,7 @@ export const JobRow = memo(function JobRow(props: Props) {
         <RowCheckbox
           checked={selected}
           onChange={() => handlers.toggle(job)}
-          label={`Select ${job.name}`}
+          label={`Select ${jobTitle(job)}`}
         />
       </span>
       {phone ? (
@@ -126,7 +127,7 @@ function Cells({
         <button
           type="button"
           className="icon-button"
-          aria-label={`Actions for ${job.name}`}
+          aria-label={`Actions for ${jobTitle(job)}`}
           aria-haspopup="menu"
           onClick={(event) => handlers.menu(job, event.currentTarget)}
         >
@@ -143,7 +144,7 @@ function Name({ job, silence, handlers }: Pick<Props, "job" | "silence" | "handl
       <div className="name-line">
         {job.status !== "active" && <StatusBadge status={job.status} />}
         <SilenceMark silence={silence} />
-        <NameLink className="job-name" name={job.name} href={hrefOf(jobPath(job))} />
+        <NameLink className="job-name" name={jobTitle(job)} href={hrefOf(jobPath(job))} />
       </div>
       <div className="cut small">
         {job.tags.slice(0, 3).map((tag) => (
