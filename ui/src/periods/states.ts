@@ -9,7 +9,7 @@ export const PERIOD_LABELS: Record<ShownState, string> = {
   done: "Done",
   in_progress: "In progress",
   blocked: "Blocked",
-  open: "Open",
+  open: "Needs repair",
   uncertain: "Uncertain",
   waived: "Waived",
   dropped: "Dropped",
