@@ -111,7 +111,18 @@ class SimCaller:
         if (int(execution.id[-1], 16) + len(execution.attempts)) % 2:
             return None
         call, behaviour = self._leave(claim)
-        return _Express(self._exchange(call, behaviour, claim), ended)
+        return _Express(self._exchange(call, behaviour, claim), ended, lambda: self._abort(call))
+
+    def _abort(self, call: Call) -> None:
+        """Such a call's connection is closed at once."""
+        if call.ended_at is None:
+            call.aborted = True
+            self._end(call, None, None)
+
+    def _end(self, call: Call, kind: ErrorKind | None, status: int | None) -> None:
+        if call.ended_at is None:
+            call.ended_at = self._world.loop.time()
+            self._world.call_ended(call, kind, status)
 
     async def call(self, claim: Claim) -> CallResult:
         call, behaviour = self._leave(claim)
@@ -138,7 +149,7 @@ class SimCaller:
         return call, behaviour
 
     async def _exchange(self, call: Call, behaviour: Behaviour, claim: Claim) -> CallResult:
-        world, loop = self._world, self._world.loop
+        loop = self._world.loop
         target = claim.job.spec.target
         timeout = target.timeout / 1_000 if isinstance(target, HttpTarget) else 30.0
         status: int | None = None
@@ -165,8 +176,7 @@ class SimCaller:
             call.aborted = True
             raise
         finally:
-            call.ended_at = loop.time()
-            world.call_ended(call, kind, status)
+            self._end(call, kind, status)
         return CallResult(
             attempt=Attempt(
                 number=call.number,
@@ -185,7 +195,10 @@ class SimCaller:
 class _Express:
     """A call that has left already, and whose end is told by a callback."""
 
-    def __init__(self, exchange: Coroutine[Any, Any, CallResult], ended: CallCallback) -> None:
+    def __init__(
+        self, exchange: Coroutine[Any, Any, CallResult], ended: CallCallback, close
+    ) -> None:
+        self._close = close
         self._task = asyncio.get_running_loop().create_task(exchange)
         self._task.add_done_callback(self._tell)
         self._ended = ended
@@ -198,6 +211,7 @@ class _Express:
     def abort(self) -> None:
         self._aborted = True
         self._task.cancel()
+        self._close()
 
 
 def random_script(rng: random.Random, *, trouble: float) -> Script:
