@@ -4,7 +4,7 @@ from functools import partial
 from typing import Annotated, Any
 
 from fastapi import FastAPI, Request, Response
-from pydantic import Field
+from pydantic import ConfigDict, Field, with_config
 from typing_extensions import TypedDict
 
 from tocsin.api.auth.authenticator import get_caller_scope
@@ -21,6 +21,7 @@ MAX_COMMAND_LENGTH = 100_000
 _EXAMPLE = {"command": "curl -X POST https://example.com/hook -d a=1"}
 
 
+@with_config(ConfigDict(extra="forbid", strict=True))
 class CurlIn(TypedDict):
     """A curl command, as it is typed in a shell."""
 

@@ -18,7 +18,7 @@ INDEX = "README.md"
 _PACKAGE = Path(__file__).parents[3]
 _LEADING_COMMENT = re.compile(r"\A<!--.*?-->", re.DOTALL)
 _TABLE_ROW = re.compile(r"^\| ([^|]+) \| (.+) \|$", re.MULTILINE)
-_LINK = re.compile(r"\[([^\]]+)\]\(([^)]+)\)")
+_LINK = re.compile(r"\[([^\][]+)\]\(([^()[]+)\)")
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
