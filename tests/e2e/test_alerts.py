@@ -149,6 +149,7 @@ def test_a_channel_is_made_tried_and_keeps_what_is_secret(
     page.get_by_role("button", name="Add header", exact=True).click()
     page.get_by_label("Name of header 1").fill("X-Token")
     page.get_by_label("Value of header 1").fill("made-up")
+    page.get_by_role("switch", name="Default channel").uncheck()  # Or it gets the open incident.
     page.get_by_role("button", name="Create and send test").click()
     expect(page.get_by_role("alert").filter(has_text="Test to hook failed")).to_contain_text("503")
     expect(page.get_by_role("region", name="History")).to_be_visible()  # the page of the channel
