@@ -15,7 +15,7 @@ from tocsin.domain.dependencies.graph import cycle_error
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
 from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import spec_to_json
+from tocsin.domain.jobs.codec import spec_text, spec_to_json
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.runners.managed_jobs import mark_managed
@@ -280,7 +280,8 @@ class JobCreator(ScopedService):
             except (InvalidInput, Forbidden) as error:
                 checked.append(error.without_frames())
             else:
-                checked.append(one)
+                # Encoded here, where the loop is paced, and only once.
+                checked.append(one if one.written else replace(one, written=spec_text(spec)))
                 if parents is not None:
                     parents.add(one.job)
         return checked
@@ -383,7 +384,8 @@ class JobCreator(ScopedService):
             AuditSubject(type="job", id=new.job.id, name=new.job.name),
             at=now,
             entry_id=self._new_id(),
-            after=masked_spec(new.job.spec, new.written),
+            # The stored text has a copy of the calendar's days, which is no part of the definition.
+            after=masked_spec(new.job.spec, None if new.job.spec.schedule.days else new.written),
         )
 
     def _batch_audit_entry(self, new_jobs: Sequence[NewJob], now: Millis) -> AuditEntry:
