@@ -1,5 +1,6 @@
 """The loop of ``tocsin watch kubernetes``."""
 
+import gc
 import threading
 import time
 from collections.abc import Callable
@@ -17,9 +18,14 @@ from tocsin.domain.sources.names import monitor_name
 
 TICK = 0.25
 
+GC_THRESHOLD = 10_000
+"""Each request leaves cycles, of which the threshold for short commands would keep 100 MB."""
+
 
 def watch(api: Any, reporter: Reporter, *, namespace: str | None, timezone: str) -> NoReturn:
     """Follow a cluster. While any of its data is outdated, send nothing, which holds deadlines."""
+    gc.freeze()
+    gc.set_threshold(GC_THRESHOLD)
     cursor = reporter.read_cursor()
     since = now_ms() - SECOND if cursor is None else cursor - REPLAY_MARGIN
     runs = RunTracker(since=since, obstacle_after=reporter.interval)
