@@ -100,8 +100,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     redis: Annotated[str | None, AfterValidator(checks.validate_redis_url)] = Field(
         None,
         description="Redis for shared rate limits and events: `redis://:PASSWORD@HOST:6379/0`, "
-        "`rediss://…` for TLS, or `redis+sentinel://HOST1,HOST2/SERVICE`. Without it, limits are "
-        "per node.",
+        "`rediss://…` for TLS, or `redis+sentinel://HOST1,HOST2/SERVICE`. If it is unset or "
+        "unreachable, limits are per node and events go through the database.",
     )
     notify: bool = Field(
         True,
@@ -128,7 +128,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     )
     auth: Literal["on", "off"] = Field(
         "on",
-        description="`off` is for experiments, and needs a loopback `host`.",
+        description="`off` disables authentication, for experiments. It needs a loopback `host`.",
     )
     session_lifetime: Duration = Field(
         7 * 86_400_000,
@@ -169,12 +169,14 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         description="Comma-separated origins (`https://tools.example.com`) that may call the API "
         "with a key.",
     )
-    public_metrics: bool = Field(False, description="Serve `/metrics` without a key.")
+    public_metrics: bool = Field(
+        False, description="Serve `/metrics` without a key. It has no job names."
+    )
     metrics_port: int | None = Field(
         None,
         ge=1,
         le=65535,
-        description="Also serve `/metrics` on this port, without a key or TLS.",
+        description="Also serve `/metrics`, and nothing else, on this port, without a key or TLS.",
     )
     metrics_host: str | None = Field(
         None, description="Address of the metrics port. Defaults to `host`."
@@ -227,7 +229,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         2_147_483_648,
         ge=4_194_304,
         le=8_589_934_592,
-        description="Maximum log size in etcd.",
+        description="Maximum log size in etcd. Above half of it, entries are not kept for lagging "
+        "copies.",
     )
 
     # --- Running jobs
@@ -349,7 +352,7 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     node_identity: Annotated[str, parsed_by(IdentityGrants)] = Field(
         "",
         description="Comma-separated namespaces that may use the node's cloud identity, such as "
-        "`aws:billing` or `google:*`.",
+        "`aws:billing` or `google:*`. By default none may.",
     )
 
     # --- Secrets
@@ -385,7 +388,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         1_000,
         ge=1_000,
         le=86_400_000,
-        description="Minimum time between a job's runs, checked on saving.",
+        description="Minimum time between a job's runs, checked on saving. Existing jobs keep "
+        "their schedules.",
     )
     max_monitors: int = Field(100_000, ge=0, description="Maximum monitors.")
     max_definition_bytes: Annotated[Bytes, BeforeValidator(percent_of_memory)] = Field(
@@ -425,15 +429,14 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     # --- Clients of other schedulers
     compat: Annotated[str, AfterValidator(checks.validate_dialects)] = Field(
         "",
-        description="Comma-separated APIs to serve at `/compat/NAME`: `distributed-scheduler`, "
-        "`job-scheduler`, `scheduled-db`, `task-scheduler`."
+        description="Comma-separated APIs to serve at `/compat/NAME`: "
         f"{', '.join(f'`{name}`' for name in DIALECTS)}. By default none.",
     )
     compat_key: str | None = Field(
         None,
         repr=False,
         description="API key for these clients' requests. Anyone who can reach the server gets "
-        "its permissions.",
+        "its permissions. If unset, each request needs a key.",
     )
     compat_every: Duration = Field(
         86_400_000,
@@ -489,7 +492,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     success_retention: Duration | None = Field(
         None,
         ge=86_400_000,
-        description="A shorter retention for successful executions.",
+        description="A shorter retention for successful executions. Repairs of periods and each "
+        "job's 50 newest executions are exempt.",
     )
     finished_job_retention: Duration | None = Field(
         None,
