@@ -13,9 +13,8 @@ from tocsin.domain.schedule.zones import format_local_time
 def is_watched(backfill: Backfill, job: Job) -> bool:
     """Whether a backfill's problems count. A pause holds its runs, but hides no failure."""
     given_up = backfill.dismissed or job.status in {JobStatus.DELETED, JobStatus.CANCELLED}
-    return not given_up and (
-        bool(backfill.failures or backfill.failed) or not is_held(backfill, job)
-    )
+    has_failed = bool(backfill.failures or backfill.failed)
+    return not given_up and (has_failed or not is_held(backfill, job))
 
 
 def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:

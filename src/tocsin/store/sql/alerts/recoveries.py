@@ -14,6 +14,7 @@ from tocsin.domain.alerts.overdue_jobs import prevents_recovery
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.recovery import backfill_counts, list_undone, stands_for
 from tocsin.store.sql.alerts.job_activity import RECENT, load_activities
 from tocsin.store.sql.alerts.job_deadlines import (
@@ -82,7 +83,7 @@ _WITH_OTHER_WORK = union(
 def counts_for_job(tx: Transaction, success: Execution) -> bool:
     """Whether a backfill's success counts for the health of its job."""
     now = success.finished_at or success.due
-    job = load_jobs_by_id(tx.conn, tx.statements, tx.cache, [success.job_id]).get(success.job_id)
+    job = _load_job(tx, success.job_id)
     latest = last_planned_fire(tx.conn, success.job_id, until=now)
     skipped = _find_skipped_range(tx.conn, success)
     reader = read_periods_in(tx, now)
@@ -138,12 +139,14 @@ def load_failed_periods(tx: Transaction, results: Sequence[Execution]) -> dict[s
         failures = _load_failures(
             tx.conn, job_id, failing[job_id], first=first, last=now, besides=own
         )
-        if failures and (
-            job := load_jobs_by_id(tx.conn, tx.statements, tx.cache, [job_id]).get(job_id)
-        ):
+        if failures and (job := _load_job(tx, job_id)):
             undone = list_undone(read_periods_in(tx, now), job, failures)
             found[job_id] = max((key.time for key in undone), default=0)
     return found
+
+
+def _load_job(tx: Transaction, job_id: str) -> Job | None:
+    return load_jobs_by_id(tx.conn, tx.statements, tx.cache, [job_id]).get(job_id)
 
 
 def _load_failures(
