@@ -97,14 +97,14 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
     ) -> bool:
         """Store a calendar with the users that are due first, and then update the others."""
         namespace, name = calendar.namespace, calendar.name
-        days, now = (
-            decode_open_days(str(calendar.data["open_days"])),
-            _start_clock(calendar.updated_at),
-        )
-        find = partial(
-            outdated_users.find_outdated_users, namespace=namespace, calendar=name, days=days
-        )
-        parts = [] if if_version is None else await self._db.read(find)
+        days, now = str(calendar.data["open_days"]), _start_clock(calendar.updated_at)
+
+        def find(conn: Connection) -> list[Sequence[OutdatedUser]]:
+            if peek_open_days(conn, namespace, name) in (None, days):
+                return []  # It is new, or keeps its days.
+            return outdated_users.find_outdated_users(conn, namespace, name, decode_open_days(days))
+
+        parts = await self._db.read(find)
         stored = await self._put_row(
             calendar, None, if_version, audit, users=parts[0] if parts else ()
         )
