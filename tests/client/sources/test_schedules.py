@@ -13,11 +13,11 @@ from django_celery_beat.tzcrontab import TzAwareCrontab
 from redbeat import RedBeatSchedulerEntry
 from redbeat.decoder import RedBeatJSONEncoder
 
+from tests.support.library_times import END, START, beat_times
 from tests.support.monitors import Watching
 from tocsin.client.sources import apscheduler_entries, celery_entries
 from tocsin.domain.schedule.parsing import parse_schedule
 
-START, END = datetime(2027, 1, 1, 0, 0, 30, tzinfo=UTC), datetime(2028, 1, 1, tzinfo=UTC)
 ZONES = [
     "Europe/Berlin",
     *(
@@ -75,18 +75,6 @@ def assert_agree(translated, actual, zone):
     for second in sorted(actual):
         monitor.look(second * 1_000).succeed(second * 1_000)
     assert monitor.signals == []
-
-
-def beat_times(cron, clock):
-    """Ask `is_due` as beat does. It wakes at least every 5 minutes; here that is every hour."""
-    last_run, times = cron.now(), set()
-    while clock[0] < END:
-        is_due, wait = cron.is_due(last_run)
-        if is_due:
-            last_run = cron.now()
-            times.add(int(clock[0].timestamp()))
-        clock[0] += timedelta(seconds=max(1, wait - 7_200 if wait > 10_800 else min(wait, 3_600)))
-    return times
 
 
 @pytest.mark.parametrize("zone", ZONES)

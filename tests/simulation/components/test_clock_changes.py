@@ -13,9 +13,9 @@ from celery import Celery
 from celery.schedules import crontab
 
 from tests import watchers
-from tests.client.sources.test_schedules import END, START, beat_times
 from tests.simulation.components.installation import simulate
 from tests.suite.needs import GO_CRON
+from tests.support.library_times import END, START, beat_times
 from tocsin.cli.watch.kubernetes.objects import translate_schedule
 from tocsin.client.sources import apscheduler_entries, celery_entries
 
