@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 from msgspec.structs import replace
 
+from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import MAX_CHAIN, Parent
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
@@ -50,6 +51,11 @@ def trace_edit(parent: Job | Monitor, followers: Iterable[Follower]) -> Iterator
             if (spec := follow_parents(job.spec, parents)) != job.spec:
                 edited[job.id] = changed = replace(job, spec=spec)
                 yield job, changed
+
+
+def parent_job_names(spec: JobSpec) -> list[str]:
+    """Return the names of a definition's parents that are jobs."""
+    return [parent.name for parent in spec.after if parent.kind is SubjectKind.JOB]
 
 
 def gains_trigger(before: Job, after: Job) -> bool:

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from tocsin.cluster.bus import Bus, JobsChanged
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.calendars.binding import bind_calendar
-from tocsin.domain.dependencies.graph import cycle_error
+from tocsin.domain.dependencies.graph import cycle_error, parent_job_names
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
 from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
@@ -37,7 +37,6 @@ from tocsin.services.jobs.definitions import JobDefaults
 from tocsin.services.jobs.dependencies import (
     ParentFinder,
     named_parents,
-    parent_job_names,
     require_inherited_interval,
     sort_parents_first,
 )

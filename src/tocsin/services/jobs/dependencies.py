@@ -19,6 +19,7 @@ from tocsin.domain.dependencies.graph import (
     find_cycles,
     follow_parents,
     long_chain_error,
+    parent_job_names,
     unknown_parent_error,
     used_parent_error,
 )
@@ -235,11 +236,6 @@ class ParentFinder:
         length += count_generations(names, self._parents, self._generations)
         if length > MAX_CHAIN:
             raise long_chain_error(length)
-
-
-def parent_job_names(spec: JobSpec) -> list[str]:
-    """Return the names of a definition's parents that are jobs."""
-    return [one.name for one in spec.after if one.kind is SubjectKind.JOB]
 
 
 def named_parents(items: Iterable[object]) -> set[str]:

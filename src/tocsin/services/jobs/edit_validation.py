@@ -17,10 +17,7 @@ from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.credentials.cache import CredentialCatalog
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
-from tocsin.services.jobs.dependencies import (
-    ParentFinder,
-    require_inherited_interval,
-)
+from tocsin.services.jobs.dependencies import ParentFinder, require_inherited_interval
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer, split_paused
 from tocsin.services.pools.service import load_pool_names, require_pool

@@ -5,16 +5,13 @@ from dataclasses import replace
 from typing import Protocol, TypeVar
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.errors import NotFound
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.runners.warnings import describe_retirement, runner_warning, wanted_command
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.jobs.dependencies import (
-    ParentFinder,
-    Relatives,
-    parent_job_names,
-)
+from tocsin.services.jobs.dependencies import ParentFinder, Relatives
 from tocsin.store.port import (
     AuditStore,
     ChildReader,

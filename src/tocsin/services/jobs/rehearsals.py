@@ -6,6 +6,7 @@ from typing import Annotated, Any, Final, Required
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
+from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -14,7 +15,6 @@ from tocsin.domain.rehearsal.local_time import years_after
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.schemas import OptionalInstant
 from tocsin.services.common.validation import MAX_PROBLEMS, STRICT, require_object, validate_input
-from tocsin.services.jobs.dependencies import parent_job_names
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob

@@ -31,26 +31,16 @@ from tocsin.services.jobs.creation import (
     name_mismatch_error,
 )
 from tocsin.services.jobs.definitions import JobDefaults, merge_patch
-from tocsin.services.jobs.dependencies import (
-    ParentFinder,
-)
+from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.jobs.edit_validation import EditValidator
-from tocsin.services.jobs.indirect_changes import (
-    require_reach,
-)
+from tocsin.services.jobs.indirect_changes import require_reach
 from tocsin.services.jobs.lookup import JobLookup, LookupStore, job_not_found_error
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import require_maintainer
 from tocsin.services.jobs.stream import JobStream
 from tocsin.services.jobs.writer import JobWriter, WriterStore
 from tocsin.services.secrets.cache import Vault
-from tocsin.store.port import (
-    CancellationStore,
-    JobAlertStore,
-    JobView,
-    NodeReader,
-    StorageLimits,
-)
+from tocsin.store.port import CancellationStore, JobAlertStore, JobView, NodeReader, StorageLimits
 
 TRIES = 20
 """Maximum attempts during concurrent edits."""

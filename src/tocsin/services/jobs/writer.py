@@ -16,16 +16,9 @@ from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.periods.warnings import warn_of_change
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
-from tocsin.services.jobs.indirect_changes import (
-    IndirectChanges,
-    IndirectChangeStore,
-)
+from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
-from tocsin.store.port import (
-    JobView,
-    RunnerDeletionStore,
-    StorageLimits,
-)
+from tocsin.store.port import JobView, RunnerDeletionStore, StorageLimits
 
 
 class WriterStore(IndirectChangeStore, RunnerDeletionStore, Protocol):

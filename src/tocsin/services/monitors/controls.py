@@ -4,11 +4,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.monitors.model import Health, Monitor
-from tocsin.domain.monitors.pauses_and_edits import (
-    cancel_runs,
-    pause,
-    resume,
-)
+from tocsin.domain.monitors.pauses_and_edits import cancel_runs, pause, resume
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.sources.entries import set_user_pause
 from tocsin.services.monitors.changes import MonitorChanges, entry_error

@@ -11,10 +11,7 @@ from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin
-from tocsin.domain.monitors.pauses_and_edits import (
-    apply_edit,
-    initial_state,
-)
+from tocsin.domain.monitors.pauses_and_edits import apply_edit, initial_state
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.services.access.retired_keys import is_key_retired

@@ -9,6 +9,7 @@ from uuid import UUID, uuid4
 
 from typing_extensions import override
 
+from tocsin.domain.dependencies.graph import parent_job_names
 from tocsin.domain.errors import TocsinError
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE, spec_to_json
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -28,7 +29,7 @@ from tocsin.domain.sources.names import source_tag
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs import schemas as job_schemas
-from tocsin.services.jobs.dependencies import parent_job_names, parents_first
+from tocsin.services.jobs.dependencies import parents_first
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
 from tocsin.services.jobs.writer import job_fields

@@ -25,6 +25,11 @@ PART_LENGTH = 65_536
 """Characters of a long text in one row. SQLite reads all of each row that a search passes."""
 
 
+def split_text(text: str) -> list[str]:
+    """Cut a text into parts."""
+    return [text[start : start + PART_LENGTH] for start in range(0, len(text), PART_LENGTH)]
+
+
 class EncodedJson(Mapping[str, Json]):
     """An object that is decoded when it is first read, and is stored and pickled as its text.
 
@@ -33,11 +38,7 @@ class EncodedJson(Mapping[str, Json]):
     """
 
     def __init__(self, *parts: str) -> None:
-        self.parts = [
-            part[start : start + PART_LENGTH]
-            for part in parts
-            for start in range(0, len(part), PART_LENGTH)
-        ]
+        self.parts = [piece for part in parts for piece in split_text(part)]
 
     @property
     def text(self) -> str:

@@ -12,7 +12,6 @@ from sqlalchemy import Connection, bindparam, delete, insert, select
 
 from tocsin.domain.errors import Conflict
 from tocsin.domain.instant import Millis
-from tocsin.store.port.documents import PART_LENGTH
 from tocsin.store.sql.nodes.formats import has_node_before
 from tocsin.store.sql.resources.tables import documents
 
@@ -40,11 +39,6 @@ def can_store_parts(conn: Connection) -> bool:
 def new_text_key(namespace: str) -> str:
     """Return a key that no other text has."""
     return f"{namespace}/{secrets.token_hex(16)}"
-
-
-def split_text(text: str) -> list[str]:
-    """Cut a text into parts."""
-    return [text[start : start + PART_LENGTH] for start in range(0, len(text), PART_LENGTH)]
 
 
 def write_section(

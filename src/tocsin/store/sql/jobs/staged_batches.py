@@ -15,11 +15,11 @@ from sqlalchemy import Connection, select
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.claims.misfire_and_overlap import Timer
-from tocsin.domain.dependencies.graph import cycle_error, unknown_parent_error
+from tocsin.domain.dependencies.graph import cycle_error, parent_job_names, unknown_parent_error
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.codec import spec_text
-from tocsin.domain.jobs.model import Job
 from tocsin.store.port import IdempotentRequest, NewJob, StorageLimits
+from tocsin.store.port.documents import split_text
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost, write_cost
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.calendars.stale_copies import require_current_calendars
@@ -81,7 +81,7 @@ class StagedBatch:
                 head = job.id, job.name, job.status, job.version, job.created_at, job.updated_at
                 lines += dump_json([head, new.timer and timer_row(new.timer)]).ljust(RESERVED), spec
                 self._counted.append((job.status, len(spec.encode()), job.namespace))
-            yield text_parts.split_text("\n".join(lines))
+            yield split_text("\n".join(lines))
 
     def commit(
         self,
@@ -163,13 +163,9 @@ def _decode_section(text: str, namespace: str) -> list[NewJob]:
 
 
 def _parents_first(jobs: Sequence[NewJob]) -> Sequence[NewJob]:
-    parents = {new.job.name: _parent_names(new.job) for new in jobs if new.job.spec.after}
+    parents = {new.job.name: parent_job_names(new.job.spec) for new in jobs if new.job.spec.after}
     try:
         ranks = {name: rank for rank, name in enumerate(TopologicalSorter(parents).static_order())}
     except CycleError:
         raise cycle_error() from None
     return sorted(jobs, key=lambda new: ranks.get(new.job.name, 0))
-
-
-def _parent_names(job: Job) -> list[str]:
-    return [entry.name for entry in job.spec.after if entry.kind is SubjectKind.JOB]
