@@ -1,5 +1,6 @@
 """Chromium, driven by Playwright: the machine's own, because a test needs what users have."""
 
+import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -23,12 +24,17 @@ FLAGS = [
     "--disable-sync",
 ]
 
+PAUSE_MS = int(os.environ.get("TOCSIN_TEST_BROWSER_PAUSE", "0"))
+"""A pause after each action, to expose tests that pass only while the page is still loading."""
+
 
 @contextmanager
 def chromium() -> Iterator[Browser]:
     """A browser that ends with the block."""
     require("chromium")
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=CHROMIUM.path(), args=FLAGS)
+        browser = playwright.chromium.launch(
+            executable_path=CHROMIUM.path(), args=FLAGS, slow_mo=PAUSE_MS
+        )
         yield browser
         browser.close()

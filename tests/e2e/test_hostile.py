@@ -161,7 +161,7 @@ def test_who_signs_out_in_one_tab_is_asked_in_the_other(visit: VisitFactory, nod
     page = look.open("/jobs")
     other = look.context.new_page()
     other.goto(look.base + "/jobs")
-    other.get_by_role("heading", name="Jobs").wait_for()
+    other.get_by_role("heading", name="Jobs", exact=True).wait_for()
     page.get_by_role("button", name="Sign out").click()
     expect(page.get_by_role("textbox", name="API key")).to_be_visible()
     # At once, and not when it asks for something next.
