@@ -50,3 +50,16 @@ def test_entries_are_filtered_grouped_and_exported(visit, node):
     with download.value.path().open(encoding="utf-8-sig", newline="") as file:
         exported = [(row["namespace"], row["action"]) for row in csv.DictReader(file)]
     assert exported == [("payments", "job.trigger")] * 210 + [("payments", "job.create")]
+
+
+def test_a_filter_keeps_an_earlier_one_that_is_not_rendered_yet(visit):
+    look = visit()
+    page = look.open("/audit")
+    look.settle()
+    # React schedules the render of a new URL through a message channel.
+    page.evaluate("() => { MessagePort.prototype.postMessage = () => {}; }")
+    for label, value in (("Actor", "admin"), ("Action", "job")):
+        page.get_by_label(label, exact=True).fill(value)
+        page.keyboard.press("Enter")
+        expect(page).to_have_url(re.compile(f"{label.lower()}={value}"))
+    assert page.url.endswith("/audit?actor=admin&action=job")

@@ -8,18 +8,14 @@ export function useUrlState(): [URLSearchParams, (change: Change) => void] {
   const [params, setParams] = useSearchParams();
   const change = useCallback(
     (updates: Change) => {
-      setParams(
-        (previous) => {
-          const next = new URLSearchParams(previous);
-          for (const [name, value] of Object.entries(updates)) {
-            next.delete(name);
-            if (Array.isArray(value)) for (const item of value) next.append(name, item);
-            else if (typeof value === "string" && value !== "") next.set(name, value);
-          }
-          return next;
-        },
-        { replace: true, preventScrollReset: true },
-      );
+      // `params` lacks a change that has not been rendered yet.
+      const next = new URLSearchParams(location.search);
+      for (const [name, value] of Object.entries(updates)) {
+        next.delete(name);
+        if (Array.isArray(value)) for (const item of value) next.append(name, item);
+        else if (typeof value === "string" && value !== "") next.set(name, value);
+      }
+      setParams(next, { replace: true, preventScrollReset: true });
     },
     [setParams],
   );
