@@ -41,7 +41,7 @@ def test_every_expected_run_is_one_that_kubernetes_starts(tmp_path):
     cases = list(product(EXPRESSIONS, ZONES))
     env = {"GO111MODULE": "off", "GOPATH": str(GO_CRON.gopath), "GOCACHE": str(tmp_path)}
     reference = subprocess.run(
-        ["go", "run", Path(__file__).with_name("go_cron.go")],
+        ["go", "run", Path(__file__).parents[1] / "support/go_cron.go"],
         input="".join(f"TZ={zone} {expression}\n" for expression, zone in cases),
         env=os.environ | env,
         stdout=subprocess.PIPE,

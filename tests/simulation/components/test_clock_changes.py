@@ -12,7 +12,7 @@ from apscheduler.triggers.cron import CronTrigger
 from celery import Celery
 from celery.schedules import crontab
 
-from tests import watchers
+from tests import support
 from tests.simulation.components.installation import simulate
 from tests.suite.needs import GO_CRON
 from tests.support.library_times import END, START, beat_times
@@ -44,7 +44,7 @@ def apscheduler(_folder):
 
 def kubernetes(folder):
     output = subprocess.check_output(
-        ["go", "run", Path(watchers.__file__).with_name("go_cron.go")],
+        ["go", "run", Path(support.__file__).with_name("go_cron.go")],
         input=f"TZ={ZONE} {CRON}\n",
         env=os.environ | {"GO111MODULE": "off", "GOPATH": GO_CRON.gopath, "GOCACHE": folder},
         text=True,
