@@ -1,15 +1,12 @@
 """A year of translated schedules, against the Go library that Kubernetes uses."""
 
-import os
-import subprocess
 from datetime import UTC, datetime
 from itertools import product
-from pathlib import Path
 from zoneinfo import ZoneInfo
 
 import pytest
 
-from tests.suite.needs import GO_CRON
+from tests.support.library_times import kubernetes_millis
 from tocsin.cli.watch.kubernetes.objects import translate_schedule
 from tocsin.domain.instant import DAY, parse_instant
 from tocsin.domain.schedule import parse_schedule
@@ -39,19 +36,11 @@ def is_near_clock_change(instant, zone):
 @pytest.mark.needs("go-cron")
 def test_every_expected_run_is_one_that_kubernetes_starts(tmp_path):
     cases = list(product(EXPRESSIONS, ZONES))
-    env = {"GO111MODULE": "off", "GOPATH": str(GO_CRON.gopath), "GOCACHE": str(tmp_path)}
-    reference = subprocess.run(
-        ["go", "run", Path(__file__).parents[1] / "support/go_cron.go"],
-        input="".join(f"TZ={zone} {expression}\n" for expression, zone in cases),
-        env=os.environ | env,
-        stdout=subprocess.PIPE,
-        text=True,
-        check=True,
-    )
+    reference = kubernetes_millis(cases, tmp_path)
     invented, overlooked = [], []
-    for (expression, zone), line in zip(cases, reference.stdout.splitlines(), strict=True):
+    for (expression, zone), started in zip(cases, reference, strict=True):
         schedule = parse_schedule(translate_schedule(expression, zone), now=START)
-        started, expected, due = set(map(int, line.split())), set(), START
+        expected, due = set(), START
         while (due := schedule.next_after(due)) < END:
             expected.add(due)
         invented += [(expression, zone, at) for at in expected - started]

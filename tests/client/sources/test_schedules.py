@@ -13,7 +13,7 @@ from django_celery_beat.tzcrontab import TzAwareCrontab
 from redbeat import RedBeatSchedulerEntry
 from redbeat.decoder import RedBeatJSONEncoder
 
-from tests.support.library_times import END, START, beat_times
+from tests.support.library_times import END, START, apscheduler_times, beat_times
 from tests.support.monitors import Watching
 from tocsin.client.sources import apscheduler_entries, celery_entries
 from tocsin.domain.schedule.parsing import parse_schedule
@@ -140,11 +140,7 @@ def test_a_year_of_apscheduler(fields, zone):
         trigger = CronTrigger.from_crontab(fields, timezone=zone)
     else:
         trigger = CronTrigger(**fields, timezone=zone)
-    times, moment = set(), trigger.get_next_fire_time(None, START)
-    while moment and moment < END:
-        times.add(int(moment.timestamp()))
-        moment = trigger.get_next_fire_time(moment, moment)
-    assert_agree(apscheduler_entries.translate(trigger), times, zone)
+    assert_agree(apscheduler_entries.translate(trigger), apscheduler_times(trigger), zone)
 
 
 def test_intervals_have_no_anchor_and_allow_for_jitter():

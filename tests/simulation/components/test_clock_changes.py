@@ -1,10 +1,7 @@
 """A source whose scheduler runs at its library's own times sends no alert when clocks change."""
 
-import os
-import subprocess
 from asyncio import sleep
 from datetime import datetime
-from pathlib import Path
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -12,10 +9,8 @@ from apscheduler.triggers.cron import CronTrigger
 from celery import Celery
 from celery.schedules import crontab
 
-from tests import support
 from tests.simulation.components.installation import simulate
-from tests.suite.needs import GO_CRON
-from tests.support.library_times import END, START, beat_times
+from tests.support.library_times import START, apscheduler_times, beat_times, kubernetes_millis
 from tocsin.cli.watch.kubernetes.objects import translate_schedule
 from tocsin.client.sources import apscheduler_entries, celery_entries
 
@@ -34,22 +29,13 @@ def celery(_folder):
 
 
 def apscheduler(_folder):
-    trigger, times = CronTrigger.from_crontab(CRON, timezone=ZONE), set()
-    moment = trigger.get_next_fire_time(None, START)
-    while moment < END:
-        times.add(int(moment.timestamp()))
-        moment = trigger.get_next_fire_time(moment, moment)
-    return apscheduler_entries.translate(trigger), times
+    trigger = CronTrigger.from_crontab(CRON, timezone=ZONE)
+    return apscheduler_entries.translate(trigger), apscheduler_times(trigger)
 
 
 def kubernetes(folder):
-    output = subprocess.check_output(
-        ["go", "run", Path(support.__file__).with_name("go_cron.go")],
-        input=f"TZ={ZONE} {CRON}\n",
-        env=os.environ | {"GO111MODULE": "off", "GOPATH": GO_CRON.gopath, "GOCACHE": folder},
-        text=True,
-    )
-    return translate_schedule(CRON, ZONE), {int(time) // 1_000 for time in output.split()}
+    [times] = kubernetes_millis([(CRON, ZONE)], folder)
+    return translate_schedule(CRON, ZONE), {time // 1_000 for time in times}
 
 
 @pytest.mark.exhaustive
