@@ -17,7 +17,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.codec import json_text, spec_to_json
+from tocsin.domain.jobs.codec import json_text, spec_text, spec_to_json
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, same_spec
 from tocsin.domain.jobs.rescheduling import reschedule
 from tocsin.domain.runners.warnings import describe_retirement
@@ -46,6 +46,11 @@ class NewJob(Value, frozen=True, kw_only=True):
     encoded: Mapping[str, Any] | None = None
     written: str | None = None
     """The definition as a JSON object (``encoded``) and as text, so it is encoded only once."""
+
+    @property
+    def text(self) -> str:
+        """The definition as it is stored."""
+        return self.written or spec_text(self.job.spec)
 
     @property
     def view(self) -> "JobView":

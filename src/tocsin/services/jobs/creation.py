@@ -15,7 +15,7 @@ from tocsin.domain.dependencies.graph import cycle_error, parent_job_names
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
 from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import spec_text, spec_to_json
+from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.runners.managed_jobs import mark_managed
@@ -280,7 +280,7 @@ class JobCreator(ScopedService):
                 checked.append(error.without_frames())
             else:
                 # Encoded here, where the loop is paced, and only once.
-                checked.append(one if one.written else replace(one, written=spec_text(spec)))
+                checked.append(one if one.written else replace(one, written=one.text))
                 if parents is not None:
                     parents.add(one.job)
         return checked

@@ -276,7 +276,7 @@ class DraftStore:
             ]:
                 outcomes.append(InvalidInput(problems))
             else:
-                size = sum(_size(one.job, one.written) for one in batch.jobs)
+                size = sum(len(new.text.encode()) for new in batch.jobs)
                 outcomes.append(await self._grow(limits, len(batch.jobs), size))
                 for one in () if outcomes[-1] else batch.jobs:
                     self._write_job(one.job)
@@ -378,8 +378,8 @@ class DraftStore:
         self._monitor_ids[monitor.name] = monitor.id
 
 
-def _size(job: Job, written: str | None = None) -> int:
-    return len((written or spec_text(job.spec)).encode())
+def _size(job: Job) -> int:
+    return len(spec_text(job.spec).encode())
 
 
 class DraftVault(Vault):

@@ -3,7 +3,6 @@
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
 
-from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.lifecycle import NewJob
 
 T = TypeVar("T")
@@ -15,7 +14,7 @@ MAX_WRITE_COST = 2_000
 def write_cost(new: NewJob) -> int:
     """Return the number of small jobs that SQLite stores in the same time as this one."""
     spec = new.job.spec
-    cost = 1 + len(new.written or spec_text(spec)) // 1_500 + len(spec.tags) // 2
+    cost = 1 + len(new.text) // 1_500 + len(spec.tags) // 2
     return cost + 8 + 6 * len(spec.after) if spec.after else cost
 
 

@@ -17,7 +17,6 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.dependencies.graph import cycle_error, parent_job_names, unknown_parent_error
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.jobs.codec import spec_text
 from tocsin.store.port import IdempotentRequest, NewJob, StorageLimits
 from tocsin.store.port.documents import split_text
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost, write_cost
@@ -76,8 +75,7 @@ class StagedBatch:
         for section in self.sections:
             lines: list[str] = []
             for new in section:
-                job = new.job
-                spec = new.written or spec_text(job.spec)
+                job, spec = new.job, new.text
                 head = job.id, job.name, job.status, job.version, job.created_at, job.updated_at
                 lines += dump_json([head, new.timer and timer_row(new.timer)]).ljust(RESERVED), spec
                 self._counted.append((job.status, len(spec.encode()), job.namespace))

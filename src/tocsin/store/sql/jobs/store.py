@@ -15,7 +15,6 @@ from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import (
@@ -422,7 +421,7 @@ def _jobs_due_soon(new: Sequence[NewJob]) -> list[Job]:
         for one in new
         if one.timer is not None
         and one.timer.due_at - one.job.created_at < CACHE_HORIZON
-        and decoded_size(one.written or spec_text(one.job.spec)) <= MAX_CACHED_SIZE
+        and decoded_size(one.text) <= MAX_CACHED_SIZE
     ]
 
 
