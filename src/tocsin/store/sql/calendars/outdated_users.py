@@ -16,7 +16,7 @@ from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost
-from tocsin.store.sql.common.metadata_keys import get_metadata, swap_metadata
+from tocsin.store.sql.common.metadata_keys import get_metadata, list_metadata, swap_metadata
 from tocsin.store.sql.common.rows import job_from_row
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.jobs.cache import row_size
@@ -88,5 +88,4 @@ def remove_mark(conn: Connection, namespace: str, calendar: str, mark: str) -> N
 
 def list_marked_calendars(conn: Connection) -> list[list[str]]:
     """Return the namespace and name of each calendar that has a mark."""
-    marks = select(facts.c.name).where(facts.c.name.startswith(_PREFIX, autoescape=True))
-    return [name.removeprefix(_PREFIX).split("/", 1) for name in conn.scalars(marks)]
+    return [name.split("/", 1) for name in list_metadata(conn, _PREFIX)]

@@ -1,6 +1,6 @@
 """Global key-value metadata, which is stored in the ``facts`` table."""
 
-from sqlalchemy import Connection, bindparam, delete, select, update
+from sqlalchemy import ColumnElement, Connection, bindparam, delete, select, update
 
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.common.upsert import insert_if_new
@@ -19,6 +19,17 @@ def get_metadata(conn: Connection, name: str) -> str | None:
     """Return the value of a metadata key, or ``None`` if unset."""
     found: str | None = conn.scalar(_GET, {"of": name})
     return found
+
+
+def has_prefix(prefix: str) -> ColumnElement[bool]:
+    """Match the metadata keys that start with a prefix. Unlike ``LIKE``, a range uses the index."""
+    return (facts.c.name >= prefix) & (facts.c.name < prefix[:-1] + chr(ord(prefix[-1]) + 1))
+
+
+def list_metadata(conn: Connection, prefix: str) -> dict[str, str]:
+    """Return the values of the metadata keys that start with a prefix, by the rest of the key."""
+    rows = conn.execute(select(facts).where(has_prefix(prefix)))
+    return {name.removeprefix(prefix): value for name, value in rows}
 
 
 def set_metadata(conn: Connection, name: str, value: str, *, if_value: str | None) -> bool:

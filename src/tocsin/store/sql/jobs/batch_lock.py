@@ -1,8 +1,8 @@
 """The mark of a namespace whose staged batch is committed, but not yet fully inserted."""
 
-from sqlalchemy import Connection, delete, select
+from sqlalchemy import Connection, delete
 
-from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata
+from tocsin.store.sql.common.metadata_keys import get_metadata, list_metadata, set_metadata
 from tocsin.store.sql.common.tables import facts
 
 _PREFIX = "staged_batch/"
@@ -33,8 +33,7 @@ def find_unfinished_batch(conn: Connection, namespace: str) -> str | None:
 
 def list_unfinished_namespaces(conn: Connection) -> list[str]:
     """Return the namespaces that have an unfinished batch."""
-    marks = select(facts.c.name).where(facts.c.name > _PREFIX, facts.c.name < f"{_PREFIX}~")
-    return [name.removeprefix(_PREFIX) for name in conn.scalars(marks)]
+    return list(list_metadata(conn, _PREFIX))
 
 
 def mark_unfinished(conn: Connection, namespace: str, key: str) -> None:
