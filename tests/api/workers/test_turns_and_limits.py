@@ -169,3 +169,19 @@ async def test_a_batch_lists_only_the_first_error_of_later_jobs(api, method, rou
     jobs = [job(f"bad-{number}", **unknown) for number in range(22)]
     items = (await api.ask(method, f"{JOBS}:{route}", json={"jobs": jobs})).json()["items"]
     assert [len(item["problem"]["errors"]) for item in items] == [50] * 20 + [1] * 2
+
+
+async def test_values_that_a_newer_version_stored_reach_a_worker(api):
+    await api.create(name="newer", schedule={"every": "1h"})
+    await api.ask("POST", f"{JOBS}/newer/trigger", status=202)
+    await api.run(ok=False)
+    for change in (
+        "UPDATE executions SET attempts = json_set(attempts, '$[0].error_kind', 'paper_jam')",
+        "UPDATE jobs SET version = 2, spec = json_set(spec, '$.target', json_object('printer', 1))",
+    ):
+        await api.store._db.write(lambda conn, change=change: conn.exec_driver_sql(change))
+    changed = job("newer", schedule={"every": "2h"})
+    await api.ask("POST", f"{JOBS}:rehearse", json={"jobs": [changed]})
+    assert [
+        step["action"] for step in (await send(api.client, "plan", jobs=[changed]))["steps"]
+    ] == ["update"]

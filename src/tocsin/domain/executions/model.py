@@ -99,6 +99,10 @@ class ErrorKind(StrEnum):
             unknown._name_, unknown._value_ = value.upper(), value
             return unknown
 
+    def __reduce_ex__(self, protocol: object) -> tuple[object, ...]:
+        """Pickle by value: a worker process could not look up an unknown kind by its name."""
+        return ErrorKind.decode, (self._value_,)
+
 
 class Timings(Value, frozen=True, kw_only=True, gc=False):
     """The duration of each phase of an HTTP call in milliseconds; ``None`` for a skipped phase."""
