@@ -21,7 +21,7 @@ from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339
 from tests.support.stalls import PROBE_PATH
 
 from bench.context import Bench
-from bench.heavy_requests import MIB, Request, phases
+from bench.heavy_requests import MIB, YEARLY, Request, phases
 from bench.jobs import target
 from bench.nodes import sleep_until
 from bench.report import Figure, Figures, percentile
@@ -50,6 +50,9 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
         for number, job in enumerate(node.create([_job(receiver, at) for at in range(JOBS)]))
     }
     monitors = [node.post("/monitors", {"name": f"quiet-{number}"}) for number in range(JOBS)]
+    # With a child, each ping needs the lock of dependencies.
+    after = [{"monitor": monitor["name"]} for monitor in monitors]
+    node.post("/jobs", {"schedule": YEARLY, "target": {"log": "x"}, "after": after})
     pings = [urlsplit(monitor["ping_url"]).path for monitor in monitors]
     key = node.post("/keys", {"name": "loud", "role": "admin", "namespace": "loud"})["key"]
     document = node.client.get("/api/openapi.json").json()

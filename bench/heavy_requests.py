@@ -88,7 +88,7 @@ def phases(
         unknown = {f"field{number}": 0 for number in range(100)}
         cycles = linked(10_000, "cycle", lambda at: range(at + 1, at + 21))
         chains = linked(500, "chain", lambda at: [at - 1] if at % 100 else [])
-        joins = linked(520, "join", lambda at: range(at % 20) if at >= 20 else [])
+        joins = linked(2_000, "join", lambda at: range(at % 20) if at >= 20 else [])
         wide = jobs(10_000, "wide", target={"url": url, "body": "x" * 3_000})
         for job in wide:
             job["tags"] = [f"{number}-{job['name']}" for number in range(20)]

@@ -49,6 +49,7 @@ from tocsin.engine.maintenance.retention import (
     MonitorRetention,
     repeat_until_done,
 )
+from tocsin.engine.maintenance.stalled_batches import STALLED_AFTER, BatchResumer
 from tocsin.engine.maintenance.upcoming_fires import FireForecaster, ForecastListener
 from tocsin.engine.maintenance.zone_rules import ZoneRulesSync
 from tocsin.engine.maintenance_poller import WorkPoller
@@ -208,6 +209,7 @@ class Engine:
         )
         self.deferred_timeouts = DeferredTimeouts(store=store, clock=clock, bus=bus)
         self.backfills = BackfillStarter(store=store, clock=clock, bus=bus)
+        self.batches = BatchResumer(store=store)
         self.dependencies = DependencyChecker(
             store=store, clock=clock, bus=bus, meter=meter, wake=self.poller.wake
         )
@@ -286,6 +288,12 @@ class Engine:
                 name="dependencies",
                 has_work=self.dependencies.has_work,
                 step=self.dependencies.step,
+            ),
+            MaintenanceTask(
+                name="batches",
+                interval=STALLED_AFTER,
+                has_work=self.batches.has_work,
+                step=self.batches.step,
             ),
             MaintenanceTask(
                 name="retention",

@@ -1,8 +1,9 @@
-"""An atomic batch that SQLite stores in several transactions."""
+"""An atomic batch that is stored in several transactions."""
 
 import asyncio
 import sqlite3
 from contextlib import closing
+from dataclasses import replace
 
 import pytest
 
@@ -11,48 +12,37 @@ from tests.api.resources.plans import API, job
 from tests.conformance.rows import sql
 from tests.support.build import node
 from tests.support.drive import jobs
-from tests.support.stores import make_store
+from tests.support.process import WAIT_TIMEOUT
+from tests.support.staged_batches import (
+    ACCEPTED_AFTERWARDS,
+    ALL,
+    BATCH,
+    CONFLICTING,
+    NEW,
+    count_parts,
+    names,
+    prepare,
+    stage_each_job,
+)
+from tests.support.stores import STORES, make_store
 from tocsin.domain.errors import StoreFull
 from tocsin.domain.instant import HOUR
-from tocsin.store.sql.jobs import staged_batches
+from tocsin.engine.maintenance.stalled_batches import BatchResumer
 from tocsin.store.sqlite import SqliteStore
 
-BATCH = f"{JOBS}:batch"
-CALENDAR = f"{API}/calendars/office"
-ON_OPEN_DAYS = {"cron": "0 7 * * *", "calendar": "office"}
-NEW = [
-    job("child", after=["parent", "old", {"monitor": "feed"}]),
-    job("large", tags=["a"], target={"url": "https://example.com/", "body": "é\n" * 50_000}),
-    job("daily", schedule=ON_OPEN_DAYS),
-    job("parent"),
-]
-ALL = ["child", "daily", "large", "old", "parent"]
+PREVIOUS_VERSION = replace(node(), load={"format": 4})
+ON_SQLITE = pytest.mark.parametrize("api", ["sqlite"], indirect=True)
 
 
-@pytest.fixture
-async def api(tmp_path, monkeypatch):
-    """An API on a file, on which each job of a batch has its own transactions."""
-    for module in ("store.sql.large_writes", "services.jobs.creation"):
-        monkeypatch.setattr(f"tocsin.{module}.MAX_WRITE_COST", 1)
-    monkeypatch.setattr(staged_batches, "SECTION_COST", 1)
-    store = make_store("sqlite", tmp_path)
+@pytest.fixture(params=STORES)
+async def api(request, tmp_path, monkeypatch):
+    stage_each_job(monkeypatch)
+    store = make_store(request.param, tmp_path)
     await store.open()
     async with serving(store) as api:
-        await sql(store, "DELETE FROM nodes")
-        await api.create(name="old")
-        await api.ask("PUT", CALENDAR, json={}, status=201)
-        await api.ask("PUT", f"{API}/monitors/feed", json={}, status=201)
+        await prepare(api)
         yield api
     await store.close()
-
-
-async def names(store):
-    return [view.job.name for view in await jobs(store)]
-
-
-async def count_parts(store):
-    query = "SELECT count(*) FROM documents WHERE kind = 'text_part'"
-    return await store._db.read(lambda conn: conn.exec_driver_sql(query).scalar())
 
 
 def after_each_write(store, monkeypatch, action):
@@ -78,6 +68,7 @@ async def leave_unfinished(api, monkeypatch, batch=NEW, **options):
     assert await names(api.store) == ["old"]
 
 
+@ON_SQLITE
 async def test_a_crash_after_any_transaction_leaves_all_jobs_or_none(api, tmp_path, monkeypatch):
     copies = []
 
@@ -115,17 +106,6 @@ async def test_a_crash_after_any_transaction_leaves_all_jobs_or_none(api, tmp_pa
     assert min(outcomes.count(0), outcomes.count(1)) >= len(NEW)
 
 
-CONFLICTING = {
-    "a taken name": ("POST", JOBS, job("parent"), 409),
-    "a name taken by a rename": ("PATCH", f"{JOBS}/old", {"name": "parent"}, 409),
-    "a deleted parent": ("DELETE", f"{JOBS}/old", None, 422),
-    "a deleted monitor": ("DELETE", f"{API}/monitors/feed", None, 422),
-    "a renamed monitor": ("PATCH", f"{API}/monitors/feed", {"name": "other"}, 422),
-    "an edited calendar": ("PUT", CALENDAR, {"closed": ["2030-01-01"]}, 409),
-    "a deleted calendar": ("DELETE", CALENDAR, None, 409),
-}
-
-
 @pytest.mark.parametrize("case", CONFLICTING)
 async def test_a_conflict_before_the_commit_refuses_the_whole_batch(api, monkeypatch, case):
     method, url, body, status = CONFLICTING[case]
@@ -149,7 +129,7 @@ async def test_a_conflict_after_the_commit_finds_the_whole_batch(api, monkeypatc
     method, url, body, _ = CONFLICTING[case]
     await leave_unfinished(api, monkeypatch)
     response = await api.client.request(method, url, json=body)
-    assert response.is_success == (case in {"a renamed monitor", "an edited calendar"})
+    assert response.is_success == (case in ACCEPTED_AFTERWARDS)
     assert await names(api.store) == ALL
     assert await count_parts(api.store) == 0
 
@@ -157,9 +137,46 @@ async def test_a_conflict_after_the_commit_finds_the_whole_batch(api, monkeypatc
 async def test_an_unfinished_batch_delays_no_other_namespace_and_is_finished(api, monkeypatch):
     await leave_unfinished(api, monkeypatch)
     await api.ask("POST", JOBS, json=job("a"), headers={"Tocsin-Namespace": "other"}, status=201)
-    assert await names(api.store) == ["old"]
     await api.store.finish_large_writes(api.clock.now + 2 * HOUR)
-    assert await names(api.store) == ALL
+    resumer = BatchResumer(store=api.store)
+    for expected in (["old"], ALL):  # At first, its node may still be at work.
+        assert resumer.has_work(await api.store.pending_work(0, key=""), 0)
+        await resumer.step(api.clock.now)
+        assert await names(api.store) == expected
+    assert not resumer.has_work(await api.store.pending_work(0, key=""), 0)
+
+
+async def test_a_job_that_waits_for_a_batch_does_not_hold_up_another_namespace(api, monkeypatch):
+    await leave_unfinished(api, monkeypatch)
+    insert, waits, may_continue = api.store._insert_section, asyncio.Event(), asyncio.Event()
+
+    async def held(*arguments):
+        waits.set()
+        await may_continue.wait()
+        return await insert(*arguments)
+
+    monkeypatch.setattr(api.store, "_insert_section", held)
+    own = asyncio.create_task(api.create(name="z"))
+    await waits.wait()
+    async with asyncio.timeout(WAIT_TIMEOUT):
+        await api.ask("POST", JOBS, json=job("a"), headers={"Tocsin-Namespace": "b"}, status=201)
+    may_continue.set()
+    await own
+    assert await names(api.store) == [*ALL, "z"]
+
+
+async def test_each_transaction_links_only_some_jobs(api, monkeypatch):
+    """Results with dependencies, of all namespaces, wait for such a transaction."""
+    counts = set()
+
+    async def count_links():
+        query = "SELECT count(*) FROM job_parents"
+        counts.add(await api.store._db.read(lambda conn: conn.exec_driver_sql(query).scalar()))
+
+    after_each_write(api.store, monkeypatch, count_links)
+    children = [job(name, after=["old"]) for name in "abc"]
+    await api.ask("POST", BATCH, json={"jobs": children}, status=201)
+    assert counts == {0, 1, 2, 3}
 
 
 async def test_a_batch_whose_parts_were_taken_for_abandoned_is_refused(api, monkeypatch):
@@ -190,9 +207,30 @@ async def test_a_batch_beyond_a_limit_is_refused(api):
 
 
 async def test_nothing_is_staged_beside_an_older_node(api, monkeypatch):
-    await api.store.register(node(now=api.clock.now))
-    monkeypatch.setattr("tocsin.store.sql.large_writes.StagedBatch", None)
-    await api.ask("POST", BATCH, json={"jobs": [job("a"), job("b")]}, status=201)
+    await api.store.register(PREVIOUS_VERSION)
+    monkeypatch.setattr("tocsin.store.sql.large_writes.StagedBatch.encode_sections", None)
+    await api.ask("POST", BATCH, json={"jobs": NEW}, status=201)
+
+
+async def test_a_batch_is_stored_at_once_if_an_older_node_starts_meanwhile(api, monkeypatch):
+    started = []
+
+    async def start_older_node():
+        if not started and await count_parts(api.store):
+            started.append(True)
+            await api.store.register(PREVIOUS_VERSION)
+        assert not await api.store.list_unfinished_batches()
+
+    after_each_write(api.store, monkeypatch, start_older_node)
+    await api.ask("POST", BATCH, json={"jobs": NEW}, headers={"Idempotency-Key": "a"}, status=201)
+    assert (started, await names(api.store), await count_parts(api.store)) == ([True], ALL, 0)
+
+
+@pytest.mark.parametrize("api", ["replicated"], indirect=True)
+async def test_the_leader_finishes_a_batch_when_an_older_node_joins(api, monkeypatch):
+    await leave_unfinished(api, monkeypatch)
+    await api.store.register(PREVIOUS_VERSION)
+    assert await names(api.store) == ALL
 
 
 async def test_a_repeated_request_gets_the_jobs_of_an_unfinished_batch(api, monkeypatch):
@@ -204,7 +242,7 @@ async def test_a_repeated_request_gets_the_jobs_of_an_unfinished_batch(api, monk
 
 async def test_a_pool_that_an_unfinished_batch_uses_cannot_be_deleted(api, monkeypatch):
     await api.ask("PUT", f"{API}/pools/db", json={"concurrency": 1}, status=201)
-    await leave_unfinished(api, monkeypatch, [job(name, pool="db") for name in "ab"])
+    await leave_unfinished(api, monkeypatch, [job(name, pool="db", after=["old"]) for name in "ab"])
     await api.ask("DELETE", f"{API}/pools/db", status=409)
 
 

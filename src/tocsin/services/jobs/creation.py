@@ -58,6 +58,7 @@ from tocsin.store.port import (
     StorageLimits,
 )
 from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.port.jobs import UnfinishedBatch
 from tocsin.store.port.write_cost import MAX_WRITE_COST, write_cost
 
 EnsureSigning: TypeAlias = Callable[[str], Awaitable[None]]
@@ -415,12 +416,19 @@ class JobCreator(ScopedService):
         await self._ensure_signing_key()
         request = None if keyed is None else keyed.to_record([new.job.id for new in new_jobs], now)
         batch = JobBatch(jobs=new_jobs, request=request, audit=audit_entries)
-        commit = self._commit if _batch_cost(batch) <= MAX_WRITE_COST else self._commit_large
-        taken = await commit.submit(batch)
+        taken = await self._submit(batch)
         if taken is not None and keyed is not None:
             return await self._load_original_jobs(keyed, taken)
         self._publish_created(new_jobs)
         return None
+
+    async def _submit(self, batch: JobBatch) -> IdempotentRequest | None:
+        commit = self._commit if _batch_cost(batch) <= MAX_WRITE_COST else self._commit_large
+        while True:
+            try:
+                return await commit.submit(batch)
+            except UnfinishedBatch as unfinished:  # Wait outside the queue that all callers share.
+                await self._store.finish_batch(unfinished.namespace)
 
     async def _load_original_jobs(
         self, keyed: IdempotencyKey, taken: IdempotentRequest

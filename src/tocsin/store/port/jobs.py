@@ -133,6 +133,14 @@ class JobBatch(Value, frozen=True, kw_only=True):
     """Audit entries, written if the jobs are stored."""
 
 
+class UnfinishedBatch(Exception):
+    """A write has to be repeated after ``finish_batch``."""
+
+    def __init__(self, namespace: str) -> None:
+        super().__init__(namespace)
+        self.namespace = namespace
+
+
 CreateOutcome: TypeAlias = IdempotentRequest | Exception | None
 """The outcome for new jobs: stored (``None``), replayed (the stored request), or rejected."""
 
@@ -182,7 +190,8 @@ class JobStore(Protocol):
         ``namespace_jobs`` or ``bytes`` limit would be exceeded.
 
         Jobs that together cost more than ``MAX_WRITE_COST`` may appear gradually, once it is
-        certain that all are stored.
+        certain that all are stored. Until then, other new jobs of their namespace get
+        ``UnfinishedBatch``: waiting here would hold up the callers that share a transaction.
         """
 
     async def create_job_batches(
@@ -209,8 +218,11 @@ class JobStore(Protocol):
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Return jobs keyed by name; unknown names are omitted."""
 
-    async def list_unfinished_batches(self) -> Sequence[str]:
-        """Return the namespaces with a committed batch whose jobs cannot all be read yet."""
+    async def list_unfinished_batches(self) -> Mapping[str, str]:
+        """Return the namespaces with a committed batch whose jobs cannot all be read yet.
+
+        Each has a value that changes when more of its jobs are added.
+        """
 
     async def finish_batch(self, namespace: str) -> None:
         """Make all jobs of a namespace's committed batch readable; usually there is none."""

@@ -51,6 +51,8 @@ class PendingWork:
     """When the first lease ends."""
     orphans: bool = False
     """Whether executions are claimed by a node that is no longer registered."""
+    unfinished_batches: bool = False
+    """Whether ``list_unfinished_batches`` would return any."""
     documents: int = 0
     """A number that changes whenever a document changes."""
     secrets: int = 0
@@ -163,8 +165,8 @@ class MaintenanceStore(MetadataReader, Protocol):
     async def finish_large_writes(self, now: Millis) -> None:
         """Clean up after writes in several transactions that a crash or an error has interrupted.
 
-        Inserts the rest of each batch of jobs that was committed, and deletes what was not. Gives
-        the new days of calendars to their remaining users.
+        Deletes what was staged but not committed, and gives the new days of calendars to their
+        remaining users. For a committed batch of jobs, see ``JobStore.finish_batch``.
         """
 
     async def stats(

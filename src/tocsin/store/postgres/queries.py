@@ -200,6 +200,7 @@ LOCK_LIVE = f"""
     ORDER BY id::text COLLATE "C" FOR UPDATE"""
 """Locks in id order. The cast forces a sort instead of a full primary key scan."""
 ADVISORY_LOCK = "SELECT pg_advisory_xact_lock(%s)"
+SHARED_ADVISORY_LOCK = "SELECT pg_advisory_xact_lock_shared(%s)"
 LIVE_COUNTS = f"""
     SELECT job_id, count(*) FILTER (WHERE NOT queued), count(*) FILTER (WHERE queued),
            count(*) FILTER (WHERE queued AND trigger = '{TriggerKind.MANUAL.value}'),

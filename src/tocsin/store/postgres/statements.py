@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from operator import itemgetter
 from typing import Any
+from zlib import crc32
 
 import psycopg
 import structlog
@@ -51,6 +52,7 @@ from tocsin.store.postgres.queries import (
     READ_MINUTE_COUNTS,
     REPLACE_JOB,
     SET_HEALTH,
+    SHARED_ADVISORY_LOCK,
     STORE_RESULTS,
     STORE_SUCCESSES,
     TIME,
@@ -95,6 +97,9 @@ COMPRESSED_FROM = 2_000
 _CAPACITY_LOCK = 5_498_171_003_927_180
 """The advisory lock for adding jobs near a storage limit."""
 
+_NAMESPACE_LOCKS = 0x746F6373 << 32
+"""The advisory lock of a namespace is this plus a hash of its name."""
+
 BYTES_PER_STATEMENT = 2_000_000
 """Of definitions. No other thread runs while a statement's rows are encoded."""
 
@@ -125,6 +130,11 @@ class PostgresStatements(PostgresReportStatements):
         """Take the lock that serializes job inserts near a storage limit, until commit."""
         raw_connection(conn).execute(ADVISORY_LOCK, (_CAPACITY_LOCK,))
         return True
+
+    def lock_namespace(self, conn: Connection, namespace: str, *, shared: bool) -> None:
+        """Take an advisory lock, because a namespace has no row, and sharing one would write it."""
+        key = _NAMESPACE_LOCKS + crc32(namespace.encode())
+        raw_connection(conn).execute(SHARED_ADVISORY_LOCK if shared else ADVISORY_LOCK, (key,))
 
     # --- nodes
 

@@ -1,6 +1,9 @@
 """The PostgreSQL implementation of ``Store``."""
 
+from typing_extensions import override
+
 from tocsin.domain.instant import Millis
+from tocsin.store.port import NewJob
 from tocsin.store.postgres import partitions
 from tocsin.store.postgres.database import IDLE_TRANSACTION_TIMEOUT, PostgresDatabase
 from tocsin.store.postgres.statements import PostgresStatements
@@ -28,6 +31,11 @@ class PostgresStore(SqlStore):
     async def time(self) -> Millis | None:
         """Return the database server's time."""
         return await self._database.time()
+
+    @override
+    def _blocking_cost(self, new: NewJob) -> int:
+        """Count only jobs with parents: there are several writers, but one lock for all links."""
+        return super()._blocking_cost(new) if new.job.spec.after else 0
 
     async def reorganize(self) -> bool:
         """Do a step of merging the daily partitions of older releases."""

@@ -26,6 +26,7 @@ from tocsin.store.port.deferred import HandOverResult, RunRequest
 from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.log import RETRY_DELAY
 from tocsin.store.replicated.replica import Replica
+from tocsin.store.sql.common import text_parts
 from tocsin.store.sql.common.rows import (
     EXECUTION_WIDTH,
     execution_from_row,
@@ -35,6 +36,7 @@ from tocsin.store.sql.common.rows import (
     timer_row,
 )
 from tocsin.store.sql.deferred.rows import decode_attempt, encode_attempt
+from tocsin.store.sql.jobs.staged_batches import StagedBatch
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.statements import SqliteStatements
 
@@ -52,7 +54,7 @@ _FORWARDED = {
     "ensure_runner": "ensure_runner",
 }
 """Store methods with JSON arguments, by RPC name. Older nodes use the RPC and argument names."""
-_REPEATABLE = frozenset({"renew", "time", "position"})
+_REPEATABLE = frozenset({"renew", "time", "position", "insert_section"})
 
 
 class _LeaderClockStatements(SqliteStatements):
@@ -83,6 +85,9 @@ class ReplicatedStore(SqlStore):
         self._peers = peers
         self._now = now
         self._behind = False
+        # The log gets a staged definition three times: stored aside, deleted and inserted. With
+        # this margin no section is too large for an entry, which would leave its batch unfinished.
+        self._max_staged_bytes = replica.options.max_entry // 4
         replica.on_rollback = self._cache.clear
 
     @override
@@ -205,6 +210,15 @@ class ReplicatedStore(SqlStore):
             lambda rows: list(map(_decode_execution, rows)),
         )
 
+    @override
+    async def _insert_section(self, namespace: str, known: StagedBatch | None) -> bool:
+        # A node that stops leading continues through the next leader, and only then responds.
+        local = partial(super()._insert_section, namespace, known)
+        has_more = await self._run_on_leader(local, "insert_section", lambda: namespace)
+        if not has_more:
+            await self._catch_up_with_leader()
+        return has_more
+
     # Catch up first: a lagging replica would return claims already released or recorded.
 
     @override
@@ -238,7 +252,9 @@ class ReplicatedStore(SqlStore):
             case "ping":
                 return await super().ping()
             case "register":
-                return await super().register(node_from_row(params))
+                return await self._register_follower(node_from_row(params))
+            case "insert_section":
+                return await super()._insert_section(params, None)
             case _ if method in _FORWARDED:
                 return await getattr(super(), _FORWARDED[method])(**params)
             case "plan_anew":
@@ -266,6 +282,11 @@ class ReplicatedStore(SqlStore):
                 return list(map(execution_row, changed))
             case _:
                 raise NotFound(f"the leader does not know {method!r}; it runs another version")
+
+    async def _register_follower(self, node: Node) -> None:
+        await super().register(node)
+        if node.format < text_parts.FORMAT:  # If it came to lead, it would not finish them.
+            await self._finish_batches()
 
     async def _catch_up_with_leader(self) -> None:
         local = partial(self.handle_rpc, "position", None)

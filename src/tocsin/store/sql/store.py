@@ -11,6 +11,7 @@ from typing_extensions import override
 from tocsin.domain.errors import StoreError
 from tocsin.store.port import Store
 from tocsin.store.port.dependencies import DependencyChanges
+from tocsin.store.port.jobs import UnfinishedBatch
 from tocsin.store.sql.access.store import SqlAccess
 from tocsin.store.sql.alerts.outbox import SqlOutbox
 from tocsin.store.sql.alerts.store import SqlAlerts
@@ -25,7 +26,6 @@ from tocsin.store.sql.dependencies.store import SqlDependencies
 from tocsin.store.sql.executions.finished_runs import finish_transaction
 from tocsin.store.sql.executions.store import SqlExecutions
 from tocsin.store.sql.hooks.store import SqlHooks
-from tocsin.store.sql.jobs.batch_lock import UnfinishedBatch
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.maintenance.store import SqlMaintenance
@@ -84,17 +84,21 @@ class SqlStore(
 
     @override
     async def _write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+        while True:
+            try:
+                return await self._try_write(work, kind)
+            except UnfinishedBatch as unfinished:
+                await self._finish_batch(unfinished.namespace)
+
+    @override
+    async def _try_write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
         def run(conn: Connection) -> tuple[T, DependencyChanges | None, bool]:
             tx = Transaction(conn, self._statements, self._cache)
             result = work(tx)
             changes = finish_transaction(tx, self._finish_dependency_work)
             return result, changes, tx.alerts.wake
 
-        try:
-            result, changes, wake = await self._db.write(run, kind)
-        except UnfinishedBatch as unfinished:
-            await self._finish_batch(unfinished.namespace)
-            return await self._write(work, kind)
+        result, changes, wake = await self._db.write(run, kind)
         if wake:
             self._on_alert_work()
         if changes is not None:

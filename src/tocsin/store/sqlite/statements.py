@@ -121,6 +121,9 @@ class SqliteStatements(SqliteReportStatements):
         """Return ``False``: the single writer needs no lock."""
         return False
 
+    def lock_namespace(self, conn: Connection, namespace: str, *, shared: bool) -> None:
+        """Do nothing: the single writer needs no lock."""
+
     # --- nodes
 
     def time(self, conn: Connection) -> Millis | None:

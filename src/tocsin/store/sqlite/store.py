@@ -26,8 +26,6 @@ class SqliteStore(SqlStore):
     Call ``migrate(path)`` first for a file. An in-memory database lasts from ``open`` to ``close``.
     """
 
-    _stages_batches = True
-
     def __init__(
         self,
         path: str | Path,

@@ -59,6 +59,10 @@ class StoreBase(ABC):
     async def _write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
         """Run a write transaction, including the work that it leaves for its end."""
 
+    @abstractmethod
+    async def _try_write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+        """Like ``_write``, but raise ``UnfinishedBatch`` instead of finishing that batch first."""
+
 
 def read_transaction(
     work: Callable[Concatenate[S, Connection, P], T],

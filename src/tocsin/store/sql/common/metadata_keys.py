@@ -15,9 +15,9 @@ _SET = (
 )
 
 
-def get_metadata(conn: Connection, name: str) -> str | None:
-    """Return the value of a metadata key, or ``None`` if unset."""
-    found: str | None = conn.scalar(_GET, {"of": name})
+def get_metadata(conn: Connection, name: str, *, lock: bool = False) -> str | None:
+    """Return the value of a metadata key, or ``None`` if unset. ``lock`` holds it until commit."""
+    found: str | None = conn.scalar(_HOLD if lock else _GET, {"of": name})
     return found
 
 

@@ -171,6 +171,9 @@ class Statements(ReportStatements, Protocol):
         Returns ``False`` if the database needs no such lock.
         """
 
+    def lock_namespace(self, conn: Connection, namespace: str, *, shared: bool) -> None:
+        """Take the lock of ``require_no_unfinished_batch``, until commit."""
+
     # --- nodes
 
     def time(self, conn: Connection) -> Millis | None:

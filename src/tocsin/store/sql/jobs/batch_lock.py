@@ -1,39 +1,43 @@
 """The mark of a namespace whose staged batch is committed, but not yet fully inserted."""
 
-from sqlalchemy import Connection, delete
+from sqlalchemy import Connection, delete, exists
 
-from tocsin.store.sql.common.metadata_keys import get_metadata, list_metadata, set_metadata
+from tocsin.store.port.jobs import UnfinishedBatch
+from tocsin.store.sql.common.metadata_keys import (
+    get_metadata,
+    has_prefix,
+    list_metadata,
+    set_metadata,
+)
 from tocsin.store.sql.common.tables import facts
+from tocsin.store.sql.common.text_parts import find_first_section
+from tocsin.store.sql.common.transaction import Transaction
 
 _PREFIX = "staged_batch/"
 
-
-class UnfinishedBatch(Exception):
-    """A write has to be repeated after the rest of a namespace's batch is inserted."""
-
-    def __init__(self, namespace: str) -> None:
-        super().__init__(namespace)
-        self.namespace = namespace
+HAS_UNFINISHED_BATCH = exists().where(has_prefix(_PREFIX))
 
 
-def require_no_unfinished_batch(conn: Connection, namespace: str) -> None:
+def require_no_unfinished_batch(tx: Transaction, namespace: str, *, shared: bool = True) -> None:
     """Precede a write that takes a job's name, or changes a parent's name or a calendar.
 
-    The rest of a batch was checked against these, and must not fail.
+    The rest of a batch was checked against these, and must not fail. The commit of a batch does
+    not share the lock, so either its checks see such a write, or that write sees its mark.
     """
-    # PostgreSQL has several writers, and stages nothing.
-    if conn.dialect.name == "sqlite" and find_unfinished_batch(conn, namespace) is not None:
+    tx.statements.lock_namespace(tx.conn, namespace, shared=shared)
+    if find_unfinished_batch(tx.conn, namespace) is not None:
         raise UnfinishedBatch(namespace)
 
 
-def find_unfinished_batch(conn: Connection, namespace: str) -> str | None:
+def find_unfinished_batch(conn: Connection, namespace: str, *, lock: bool = False) -> str | None:
     """Return the key of the text that holds the jobs which a namespace is yet to get."""
-    return get_metadata(conn, _PREFIX + namespace)
+    return get_metadata(conn, _PREFIX + namespace, lock=lock)
 
 
-def list_unfinished_namespaces(conn: Connection) -> list[str]:
-    """Return the namespaces that have an unfinished batch."""
-    return list(list_metadata(conn, _PREFIX))
+def list_unfinished_batches(conn: Connection) -> dict[str, str]:
+    """Implement ``JobStore.list_unfinished_batches``."""
+    keys = list_metadata(conn, _PREFIX)
+    return {namespace: f"{key}/{find_first_section(conn, key)}" for namespace, key in keys.items()}
 
 
 def mark_unfinished(conn: Connection, namespace: str, key: str) -> None:

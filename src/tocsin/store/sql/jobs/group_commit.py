@@ -94,8 +94,8 @@ class _BatchGroup:
         rows = {index: _job_rows(self._sets[index].jobs) for index in self._pending}
         kept = self._pending
         added = count_by_namespace(chain.from_iterable(self._sets[index].jobs for index in kept))
-        for namespace in added:
-            require_no_unfinished_batch(self._conn, namespace)
+        for namespace in sorted(added):
+            require_no_unfinished_batch(self._tx, namespace)
         growth = _count_bytes(chain.from_iterable(rows.values()))
         over = capacity_error(self._conn, self._statements, limits, added=added, growth=growth)
         if over is not None or not self._insert_job_rows(rows, kept):

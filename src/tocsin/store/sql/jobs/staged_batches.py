@@ -1,8 +1,8 @@
-"""An atomic batch of jobs that would occupy SQLite's only writer for too long.
+"""An atomic batch of jobs that would hold up the writes of other namespaces for too long.
 
 1. Short transactions stage the jobs as a text, which has no effect.
 2. One transaction makes every check, counts the jobs and marks the namespace. This is the commit.
-3. Short transactions move the jobs to their tables. Any process can continue with them, and the
+3. Short transactions move the jobs to their tables. Any node can continue with them, and the
    mark keeps out the writes that could make them fail.
 """
 
@@ -57,6 +57,10 @@ RESERVED = 1_500
 room for them refuses the batch before its commit."""
 
 
+class OlderNodeStarted(Exception):
+    """A staged batch was not committed, because a node runs that would ignore its mark."""
+
+
 class StagedBatch:
     """The new jobs of one namespace, in sections, with parents ahead of their children."""
 
@@ -64,8 +68,11 @@ class StagedBatch:
         self.namespace = jobs[0].job.namespace
         self.key = text_parts.new_text_key(self.namespace)
         self.sections = list(divide_by_cost(_parents_first(jobs), write_cost, SECTION_COST))
+        self.created_at = jobs[0].job.created_at
         self._jobs = jobs
-        self._counted: list[counters.CountedJob] = []
+        counted = ((new.job.status, len(new.text.encode()), self.namespace) for new in jobs)
+        self._changes = counters.compute_deltas((), counted)
+        self.size = self._changes[counters.BYTES]
         own = {(SubjectKind.JOB, new.job.name) for new in jobs}
         named = {(entry.kind, entry.name) for new in jobs for entry in new.job.spec.after}
         self._stored_parents = named - own
@@ -78,7 +85,6 @@ class StagedBatch:
                 job, spec = new.job, new.text
                 head = job.id, job.name, job.status, job.version, job.created_at, job.updated_at
                 lines += dump_json([head, new.timer and timer_row(new.timer)]).ljust(RESERVED), spec
-                self._counted.append((job.status, len(spec.encode()), job.namespace))
             yield split_text("\n".join(lines))
 
     def commit(
@@ -92,18 +98,19 @@ class StagedBatch:
         conn, jobs = tx.conn, self._jobs
         if (taken := find_duplicate_request(conn, request)) is not None:
             return taken
-        require_no_unfinished_batch(conn, self.namespace)
+        store_request(conn, request)
+        require_no_unfinished_batch(tx, self.namespace, shared=False)
+        if not text_parts.can_store_parts(conn):
+            raise OlderNodeStarted
         text_parts.require_first_section(conn, self.key)
         reject_taken_names(conn, jobs)
-        changes = counters.compute_deltas((), self._counted)
-        added, growth = Counter({self.namespace: len(jobs)}), changes.get(counters.BYTES, 0)
-        if over := capacity_error(conn, tx.statements, limits, added=added, growth=growth):
+        added = Counter({self.namespace: len(jobs)})
+        if over := capacity_error(conn, tx.statements, limits, added=added, growth=self.size):
             raise over
         require_current_calendars(conn, ((self.namespace, new.job.spec.schedule) for new in jobs))
         self._require_parents(conn)
-        store_request(conn, request)
         mark_unfinished(conn, self.namespace, self.key)
-        tx.statements.add_to_counters(conn, changes)
+        tx.statements.add_to_counters(conn, self._changes)
         write_audit(conn, tx.statements, audit)
         return None
 
@@ -130,7 +137,7 @@ def insert_next_section(tx: Transaction, namespace: str, known: StagedBatch | No
     ``known`` is the caller's own batch, which need not be decoded.
     """
     conn = tx.conn
-    if (key := find_unfinished_batch(conn, namespace)) is None:
+    if (key := find_unfinished_batch(conn, namespace, lock=True)) is None:
         return False
     if (number := text_parts.find_first_section(conn, key)) is None:
         mark_finished(conn, namespace)

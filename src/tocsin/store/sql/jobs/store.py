@@ -83,6 +83,7 @@ from tocsin.store.sql.jobs.bookkeeping import (
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE, decoded_size
 from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
+from tocsin.store.sql.jobs.staged_batches import OlderNodeStarted
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
 from tocsin.store.sql.large_writes import SqlLargeWrites
@@ -148,8 +149,8 @@ class SqlJobs(SqlLargeWrites, JobStore):
             rows = [job_row(one.job, one.written) for one in jobs]
             growth = sum(row[SIZE] for row in rows)
             added = count_by_namespace(jobs)
-            for namespace in added:
-                require_no_unfinished_batch(conn, namespace)
+            for namespace in sorted(added):
+                require_no_unfinished_batch(tx, namespace)
             over = capacity_error(conn, self._statements, limits, added=added, growth=growth)
             if over is not None:
                 reject_taken_names(conn, jobs)
@@ -162,10 +163,15 @@ class SqlJobs(SqlLargeWrites, JobStore):
             write_audit(conn, self._statements, audit)
             return None
 
-        if await self._should_stage(jobs):
-            taken = await self._create_in_stages(jobs, limits, request, audit)
-        else:
-            taken = await self._write(work)
+        try:
+            staged = await self._plan_stages(jobs)
+            taken = await (
+                self._try_write(work)
+                if staged is None
+                else self._create_in_stages(staged, limits, request, audit)
+            )
+        except OlderNodeStarted:
+            taken = await self._try_write(work)
         if taken is None:
             self._cache.put(_jobs_due_soon(jobs))
         return taken
@@ -176,7 +182,9 @@ class SqlJobs(SqlLargeWrites, JobStore):
     ) -> Sequence[CreateOutcome]:
         if len(sets) > 1:
             try:
-                outcomes = await self._write(lambda tx: create_job_batches(tx, sets, limits=limits))
+                outcomes = await self._try_write(
+                    lambda tx: create_job_batches(tx, sets, limits=limits)
+                )
             except Exception as error:
                 if _is_store_failure(error):
                     raise
@@ -275,7 +283,7 @@ class SqlJobs(SqlLargeWrites, JobStore):
                 return None
             job, timer, closing = change.job, change.timer, change.closing
         if job.name != old.name or job.status is JobStatus.DELETED:
-            require_no_unfinished_batch(conn, job.namespace)
+            require_no_unfinished_batch(tx, job.namespace)
         require_current_calendar(conn, job.namespace, job.spec.schedule, old.spec)
         row = job_row(job)
         had_timer = old.status == JobStatus.ACTIVE and old.kind != OnDemand.name

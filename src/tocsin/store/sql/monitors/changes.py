@@ -59,7 +59,7 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
     if changed is None:
         return before
     if changed.monitor.name != before.monitor.name:
-        require_no_unfinished_batch(tx.conn, row.namespace)
+        require_no_unfinished_batch(tx, row.namespace)
     if changed.monitor != before.monitor:
         require_current_calendar(tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec)
         write_monitor(tx.conn, changed.monitor, before=before.monitor)
@@ -75,7 +75,7 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
 def delete_locked_monitor(tx: Transaction, row: Any, now: Millis) -> None:
     """Delete a row of ``LOCK_MONITORS`` with its history, and end its alert."""
     conn, monitor_id = tx.conn, row.id
-    require_no_unfinished_batch(conn, row.namespace)
+    require_no_unfinished_batch(tx, row.namespace)
     tx.dependency_work(now).deleted[monitor_id] = row.name
     archive_monitor(conn, monitor_id, now)
     conn.execute(delete(watches).where(watches.c.monitor_id == monitor_id))

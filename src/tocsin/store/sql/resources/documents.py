@@ -173,7 +173,7 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
     ) -> bool:
         conn = tx.conn
         if document.kind is DocumentKind.CALENDAR:
-            require_no_unfinished_batch(conn, document.namespace)
+            require_no_unfinished_batch(tx, document.namespace)
         row = {column.name: getattr(document, column.name) for column in documents.columns}
         data = document.data
         if not isinstance(data, EncodedJson):
@@ -226,10 +226,12 @@ class SqlDocuments(SqlLargeWrites, DocumentStore):
             "namespace": sanitize_text(namespace),
             "name": sanitize_text(name),
         }
+        if kind is DocumentKind.CALENDAR:
+            # Before the row's lock, for which the commit of a batch may wait.
+            require_no_unfinished_batch(tx, key["namespace"])
         found = conn.execute(delete(documents).filter_by(**key)).rowcount == 1
         if found:
             if kind is DocumentKind.CALENDAR:
-                require_no_unfinished_batch(conn, namespace)
                 require_unused_calendar(conn, namespace, name)
             _request_incident_review(tx, namespace)
             if kind is DocumentKind.CHANNEL:

@@ -1,0 +1,85 @@
+"""A large atomic batch on real nodes, whose leader ends in the middle of it."""
+
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+
+import httpx
+import pytest
+
+from tests.chaos.conftest import ON_REPLICAS
+from tests.chaos.replicated.scenario import until
+from tests.released.releases import LATEST, released_code
+from tests.support.process import WAIT_TIMEOUT, wait_until
+from tests.support.replicas import STEADY, Replicas
+
+pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive]
+
+SIZE = 8_000
+JOB = {"schedule": {"cron": "0 0 1 1 *"}, "target": {"log": "x"}}
+_PROGRESS = """SELECT
+    (SELECT count(*) FROM jobs WHERE namespace = ?1),
+    (SELECT count(*) FROM documents WHERE kind = 'text_part' AND namespace LIKE ?1 || '/%')"""
+
+
+def send(node, namespace):
+    """Return the status, or ``None`` if the connection broke."""
+    batch = {"jobs": [{"name": f"job-{number}", **JOB} for number in range(SIZE)]}
+    options = {"headers": {"Tocsin-Namespace": namespace, "Idempotency-Key": "once"}}
+    with suppress(httpx.TransportError):
+        path = "/api/v1/jobs:batch"
+        return node.client.post(path, json=batch, timeout=WAIT_TIMEOUT, **options).status_code
+    return None
+
+
+def progress(node, namespace):
+    """Return the number of jobs, and of staged parts."""
+    return node.rows().query(_PROGRESS, namespace)[0]
+
+
+@pytest.mark.parametrize(
+    ("step", "end"),
+    [("staging", signal.SIGKILL), ("inserting", signal.SIGKILL), ("inserting", signal.SIGTERM)],
+)
+def test_the_other_nodes_have_all_jobs_or_none(tmp_path, step, end):
+    with Replicas(tmp_path, env=STEADY) as cluster, ThreadPoolExecutor() as pool:
+        cluster.start().wait_healthy()
+        leader, others = cluster.leader(), cluster.followers()
+        sent = pool.submit(send, leader, "shop")
+        wait_until(lambda: progress(leader, "shop")[step == "staging"], step, poll=0.005)
+        leader.send(end)
+        assert progress(leader, "shop")[0] < SIZE
+        assert sent.result() in ({None} if end == signal.SIGKILL else {201, None})
+        until(lambda: others[0].replication()["leader"] not in {leader.name, None, ""}, "it leads")
+        if step == "staging":
+            until(others[0].is_ready, "it serves")
+            assert [progress(node, "shop")[0] for node in others] == [0, 0]
+        else:
+            until(lambda: all(progress(node, "shop") == (SIZE, 0) for node in others), "all exist")
+        assert until(lambda: send(others[0], "shop") in {200, 201}, "a repeat is accepted")
+        until(lambda: all(progress(node, "shop")[0] == SIZE for node in others), "none is double")
+
+
+def test_nothing_is_staged_beside_the_previous_version(tmp_path):
+    with Replicas(tmp_path, env=STEADY) as cluster, ThreadPoolExecutor() as pool:
+        for node in cluster.nodes:
+            node.env |= released_code(LATEST, tmp_path)
+        cluster.start().wait_healthy()
+        *upgraded, old = [*cluster.followers(), cluster.leader()]
+        for node in upgraded:
+            assert node.terminate() == 0
+            del node.env["PYTHONPATH"]
+            cluster.start([node])
+        old.kill()  # So that a new node leads.
+        until(lambda: upgraded[0].replication()["leader"] not in {old.name, None, ""}, "it leads")
+        cluster.start([old]).wait_healthy()
+        leader, seen = cluster.leader(), set()
+        assert leader is not old
+        sent = pool.submit(send, old, "shop")
+
+        def is_stored():
+            seen.add(progress(leader, "shop"))
+            return (SIZE, 0) in seen
+
+        wait_until(is_stored, "the batch is stored", poll=0.005)
+        assert (sent.result(), seen) == (201, {(0, 0), (SIZE, 0)})
