@@ -12,7 +12,7 @@ from tests.support import build
 from tests.support.stores import InMemory
 from tocsin.domain import formats
 from tocsin.domain.formats import FEATURES, Feature, current_format
-from tocsin.services.jobs.creation import EAGER_GUARD_SIZE
+from tocsin.services.jobs.creation_validation import EAGER_GUARD_SIZE
 from tocsin.store.port.documents import DocumentKind
 
 

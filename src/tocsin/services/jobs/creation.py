@@ -1,79 +1,39 @@
-"""Validation and storage of new jobs, individually or in batches."""
+"""Storage of new jobs, individually or in batches."""
 
 import asyncio
 import dataclasses
-from collections.abc import Awaitable, Callable, Mapping, Sequence
-from itertools import islice
-from typing import Protocol, TypeAlias
-
-from msgspec.structs import replace
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Self, TypeAlias
 
 from tocsin.cluster.bus import Bus, JobsChanged
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.calendars.binding import bind_calendar
-from tocsin.domain.dependencies.graph import cycle_error, parent_job_names
-from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput, NotFound
-from tocsin.domain.formats import added_features
+from tocsin.domain.errors import FieldProblem, InvalidInput, NotFound
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import spec_to_json
-from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.jobs.model import Json
-from tocsin.domain.runners.managed_jobs import mark_managed
-from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.domain.value import Value
 from tocsin.group_commit import GroupCommit
-from tocsin.services.alerts.report_channels import require_output_channels
-from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.masking import masked_spec
-from tocsin.services.common.pacing import Pacer
-from tocsin.services.common.scope import ScopedService
-from tocsin.services.common.upgrade_guard import UpgradeGuard
+from tocsin.services.common.scope import CallerScope, ScopedService
 from tocsin.services.common.validation import MAX_PROBLEMS
-from tocsin.services.credentials.cache import CredentialCatalog
-from tocsin.services.jobs.batches import BulkJobParser
-from tocsin.services.jobs.definitions import JobDefaults
-from tocsin.services.jobs.dependencies import (
-    ParentFinder,
-    named_parents,
-    require_inherited_interval,
-    sort_parents_first,
-)
-from tocsin.services.jobs.namespace_limits import LimitCache, NamespaceLimits
-from tocsin.services.jobs.runner_managed import split_paused
-from tocsin.services.pools.service import load_pool_names, require_pool
+from tocsin.services.jobs.creation_validation import CreationValidator
+from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import (
-    ChildReader,
     CreateOutcome,
-    DocumentStore,
     IdempotentRequest,
     JobBatch,
     JobStore,
     JobView,
-    MonitorDefinitionStore,
     NewJob,
-    NodeReader,
     StorageLimits,
 )
-from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.jobs import UnfinishedBatch
 from tocsin.store.port.write_cost import MAX_WRITE_COST, write_cost
 
 EnsureSigning: TypeAlias = Callable[[str], Awaitable[None]]
 """Creates a namespace's signing key if it is missing."""
-
-EAGER_GUARD_SIZE = 20
-"""From this many jobs, listing the nodes costs less than searching each job for new features."""
-
-BATCH_SLICE = 200
-"""Jobs that are validated together, and share what is read for that."""
-
-
-class _Store(
-    ChildReader, DocumentStore, JobStore, MonitorDefinitionStore, NodeReader, Protocol
-): ...
 
 
 class SavedJob(Value, frozen=True, kw_only=True):
@@ -99,44 +59,45 @@ AUDITED_IDS = 1_000
 
 
 class JobCreator(ScopedService):
-    """Validates and stores new jobs, and announces them on the event bus."""
+    """Stores the new jobs that its validator accepts, and announces them on the event bus."""
 
     def __init__(
         self,
         *,
-        store: _Store,
+        store: JobStore,
+        validator: CreationValidator,
         bus: Bus,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         limits: StorageLimits,
         namespace_limits: LimitCache,
-        defaults: JobDefaults,
-        max_batch: int,
         vault: Vault | None,
         ensure_signing: EnsureSigning | None = None,
     ) -> None:
+        self.validator = validator
         self._store = store
         self._bus = bus
         self._now = now
         self._new_id = new_id
-        self._namespace_limits = namespace_limits
         self._commit = make_job_writer(store, limits, namespace_limits)
         self._commit_large = make_job_writer(store, limits, namespace_limits)
         """A queue of their own, because large batches take seconds."""
         self._checking = asyncio.Lock()
-        self._defaults = defaults
-        self._max_batch = max_batch
         self._vault = vault
         self._ensure_signing = ensure_signing
-        self._singles = self.new_parser(0)
-        """Lets single requests share a validation cache too."""
+
+    def with_scope(self, scope: CallerScope) -> Self:
+        """Return a copy that validates and stores for a caller."""
+        bound = super().with_scope(scope)
+        bound.validator = self.validator.with_scope(scope)
+        return bound
 
     async def create(self, data: object, key: str | None) -> SavedJob:
         """Store a new job; see ``JobService.create``."""
         keyed = IdempotencyKey.for_request(self._scope.namespace, "jobs.create", key, data)
         now = self._now()
         try:
-            new = await self._validate_one(data, now)
+            new = await self.validator.validate_one(data, now)
         except InvalidInput as error:
             return SavedJob(
                 view=(await self._replay_jobs_or_raise(keyed, error))[0],
@@ -153,14 +114,14 @@ class JobCreator(ScopedService):
 
     async def create_batch(self, data: object, key: str | None) -> SavedBatch:
         """Store new jobs, all or none; see ``JobService.create_batch``."""
-        items = self.read_batch_items(data)
+        items = self.validator.read_batch_items(data)
         keyed = await IdempotencyKey.for_batch(
             self._scope.namespace, "jobs.create_batch", key, items
         )
         now = self._now()
         # Validate one batch at a time, so that validation overlaps the previous write.
         async with self._checking:
-            new_jobs, problems = await self._validate_batch(items, now)
+            new_jobs, problems = await self.validator.validate_batch(items, now)
         if problems:
             refused = InvalidInput(problems[:MAX_PROBLEMS], "no job was created; see errors")
             return SavedBatch(replayed=await self._replay_jobs_or_raise(keyed, refused))
@@ -169,132 +130,7 @@ class JobCreator(ScopedService):
         )
         return SavedBatch(fresh=new_jobs, replayed=replayed)
 
-    async def _validate_batch(
-        self, items: Sequence[object], now: Millis
-    ) -> tuple[list[NewJob], list[FieldProblem]]:
-        reader = self.new_parser(now)
-        groups, cycles = await sort_parents_first(items)
-        parents = ParentFinder(self._store, self._scope) if len(groups) > 1 else None
-        order = [index for group in groups for index in group]
-        new_jobs: dict[int, NewJob] = {}
-        problems = [
-            problem
-            for index, error in islice(cycles.items(), MAX_PROBLEMS)
-            for problem in error.with_prefix(f"jobs.{index}").problems
-        ]
-        for start in range(0, len(order), BATCH_SLICE):
-            indexes = order[start : start + BATCH_SLICE]
-            checked = await self.validate_many(reader, [items[one] for one in indexes], parents)
-            for index, one in zip(indexes, checked, strict=True):
-                if isinstance(one, NewJob):
-                    new_jobs[index] = one
-                elif isinstance(one, InvalidInput):
-                    problems.extend(one.with_prefix(f"jobs.{index}").problems)
-                else:
-                    raise one
-            if len(problems) >= MAX_PROBLEMS:
-                break
-            await asyncio.sleep(0)
-        return [new_jobs[index] for index in sorted(new_jobs)], problems
-
     # --- streams, in which each job succeeds or fails on its own
-
-    def new_parser(self, now: Millis) -> BulkJobParser:
-        """Create a ``BulkJobParser`` that validates job definitions for the caller's namespace."""
-        return BulkJobParser(
-            defaults=self._defaults, now=now, namespace=self._scope.namespace, new_id=self._new_id
-        )
-
-    def new_parent_finder(self, generations: dict[str, int]) -> ParentFinder:
-        """Create a ``ParentFinder`` for the caller."""
-        return ParentFinder(self._store, self._scope, generations)
-
-    async def validate_many(
-        self, reader: BulkJobParser, items: Sequence[object], parents: ParentFinder | None = None
-    ) -> list[NewJob | InvalidInput | Forbidden]:
-        """Validate up to ``BATCH_SLICE`` definitions; return a new job or an error for each.
-
-        ``parents`` remembers the new jobs, so that later definitions can name them.
-        """
-        limits = await self._namespace_limits.get()
-        return await self._validate_within(limits, reader, items, parents)
-
-    async def _validate_within(
-        self,
-        limits: NamespaceLimits,
-        reader: BulkJobParser,
-        items: Sequence[object],
-        parents: ParentFinder | None = None,
-    ) -> list[NewJob | InvalidInput | Forbidden]:
-        checked: list[NewJob | InvalidInput | Forbidden] = []
-        whole, runner = self._scope.sees_all_jobs, self._scope.runner
-        guard = None
-        if len(items) >= EAGER_GUARD_SIZE:
-            guard = await UpgradeGuard.load(self._store, self._now())
-        credentials = None
-        pools: set[str] | None = None
-        calendars: dict[str, OpenDays] = {}
-        channels: Sequence[Document] = ()
-        if named := named_parents(items):
-            parents = parents or ParentFinder(self._store, self._scope)
-            await parents.load_ancestors(named)
-        pacer = Pacer()
-        for item in items:
-            if checked and pacer.is_due():
-                await pacer.pause()
-            try:
-                fields, paused = split_paused(item) if runner else (item, False)
-                one = reader.read(fields)
-                if one.job.spec.schedule.days is not None:
-                    calendars = calendars or await load_calendars(self._store, one.job.namespace)
-                    one = _with_calendar(one, calendars)
-                if one.job.spec.after:
-                    parents = parents or ParentFinder(self._store, self._scope)
-                    one = await self._with_parents(one, parents)
-                if runner:
-                    one = mark_managed(one, runner, paused=paused)
-                spec = one.job.spec
-                if limits.min_intervals:
-                    limits.check_schedule(self._scope.namespace, spec.schedule)
-                if not whole:
-                    self._scope.require_tag(spec.tags)
-                self._scope.require_target(spec.target)
-                may_reject = guard is None or guard.older_nodes
-                if may_reject and (features := added_features("job", spec_to_json(spec))):
-                    guard = guard or await UpgradeGuard.load(self._store, self._now())
-                    guard.require(features)
-                if use := spec.target.credential_use():
-                    credentials = credentials or CredentialCatalog(self._store)
-                    await credentials.require(self._scope.namespace, use)
-                if self._vault is not None and (one.written is None or "secret" in one.written):
-                    await self._vault.require_secrets(self._scope.namespace, spec.target)
-                if (pool := spec.pool) is not None:
-                    if pools is None:
-                        pools = await load_pool_names(self._store, self._scope.namespace)
-                    require_pool(pool, pools)
-                if spec.notify_output:
-                    channels = channels or await self._store.list_documents(
-                        self._scope.namespace, DocumentKind.CHANNEL
-                    )
-                    require_output_channels(spec.notify_output, channels)
-            except (InvalidInput, Forbidden) as error:
-                checked.append(error.without_frames())
-            else:
-                # Encoded here, where the loop is paced, and only once.
-                checked.append(one if one.written else replace(one, written=one.text))
-                if parents is not None:
-                    parents.add(one.job)
-        return checked
-
-    async def _with_parents(self, new: NewJob, parents: ParentFinder) -> NewJob:
-        """Check that a new job's parents exist, and give it the schedule that it inherits."""
-        job = new.job
-        if job.name in parent_job_names(job.spec):
-            raise cycle_error([job.name, job.name])
-        spec = await parents.resolve(job.spec)
-        require_inherited_interval(spec, self._defaults.min_interval)
-        definition = JobDefinition(name=job.name, spec=spec)
-        return plan_create(definition, job_id=job.id, namespace=job.namespace, now=job.created_at)
 
     async def store_atomically(self, new_jobs: Sequence[NewJob], now: Millis) -> None:
         """Store new jobs in one transaction, and record all their ids in the audit log."""
@@ -338,7 +174,7 @@ class JobCreator(ScopedService):
         if isinstance(data, dict) and data.get("name") is None:
             data = {**data, "name": name}
         now = self._now()
-        new = await self._validate_one(data, now)
+        new = await self.validator.validate_one(data, now)
         if new.job.name != name:
             raise name_mismatch_error()
         try:
@@ -346,37 +182,6 @@ class JobCreator(ScopedService):
         except InvalidInput:
             return None
         return SavedJob(view=new.view, created=True)
-
-    def read_batch_items(self, data: object) -> Sequence[object]:
-        """Extract the list from ``{"jobs": [...]}``; raises ``InvalidInput`` if it is invalid."""
-        items = data.get("jobs") if isinstance(data, dict) else None
-        if not isinstance(data, dict) or not isinstance(items, list):
-            raise InvalidInput.of("jobs", 'is required: {"jobs": [...]}', "required")
-        unknown = [name for name in data if name != "jobs"]
-        if unknown:
-            raise InvalidInput.of(
-                unknown[0][:100],
-                "is an unknown field; the only valid field is jobs",
-                "unknown_field",
-            )
-        if not items:
-            raise InvalidInput.of("jobs", "is empty", "too_short")
-        if len(items) > self._max_batch:
-            raise InvalidInput.of(
-                "jobs",
-                f"has {len(items):,} entries; {self._max_batch:,} fit into one batch",
-                "too_long",
-            )
-        return items
-
-    async def _validate_one(self, data: object, now: Millis) -> NewJob:
-        limits = await self._namespace_limits.get()
-        # No await may come between these two, because all requests share the parser.
-        self._singles.reset(now, self._scope.namespace)
-        (checked,) = await self._validate_within(limits, self._singles, [data])
-        if not isinstance(checked, NewJob):
-            raise checked
-        return checked
 
     def _audit_entry(self, new: NewJob, now: Millis) -> AuditEntry:
         return self._scope.audit_entry(
@@ -466,14 +271,6 @@ class JobCreator(ScopedService):
                 change="created", jobs=[new.job for new in new_jobs], due_at=min(due, default=None)
             )
         )
-
-
-def _with_calendar(new: NewJob, calendars: Mapping[str, OpenDays]) -> NewJob:
-    """Plan a new job again, with the days of its calendar."""
-    job = new.job
-    spec = replace(job.spec, schedule=bind_calendar(job.spec.schedule, calendars, job.created_at))
-    definition = JobDefinition(name=job.name, spec=spec)
-    return plan_create(definition, job_id=job.id, namespace=job.namespace, now=job.created_at)
 
 
 def name_mismatch_error() -> InvalidInput:

@@ -30,6 +30,7 @@ from tocsin.services.jobs.creation import (
     SavedJob,
     name_mismatch_error,
 )
+from tocsin.services.jobs.creation_validation import CreationValidator
 from tocsin.services.jobs.definitions import JobDefaults, merge_patch
 from tocsin.services.jobs.dependencies import ParentFinder
 from tocsin.services.jobs.edit_validation import EditValidator
@@ -91,15 +92,23 @@ class JobService(JobLookup[_Store]):
             limits=limits,
             namespace_limits=self.namespace_limits,
         )
+        validator = CreationValidator(
+            store=store,
+            now=now,
+            new_id=new_id,
+            namespace_limits=self.namespace_limits,
+            defaults=defaults,
+            max_batch=max_batch,
+            vault=vault,
+        )
         self._creation = JobCreator(
             store=store,
+            validator=validator,
             bus=bus,
             now=now,
             new_id=new_id,
             limits=limits,
             namespace_limits=self.namespace_limits,
-            defaults=defaults,
-            max_batch=max_batch,
             vault=vault,
             ensure_signing=ensure_signing,
         )
@@ -143,7 +152,7 @@ class JobService(JobLookup[_Store]):
 
     def read_batch_items(self, data: object) -> Sequence[object]:
         """Extract the list from ``{"jobs": [...]}``; raises ``InvalidInput`` if it is invalid."""
-        return self._creation.read_batch_items(data)
+        return self._creation.validator.read_batch_items(data)
 
     def stream(self, *, key: str | None = None) -> JobStream:
         """Return a ``JobStream``, which creates many jobs that succeed or fail independently."""

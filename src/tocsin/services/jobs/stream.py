@@ -85,11 +85,12 @@ class JobStream:
             )
         IdempotencyKey.for_request(namespace, OPERATION, key, None)
         self._creation = creation
+        self._validator = creation.validator
         self._namespace = namespace
         self._now = now
         self._key = key
         self._read_at = now()
-        self._reader: BulkJobParser = creation.new_parser(self._read_at)
+        self._reader: BulkJobParser = self._validator.new_parser(self._read_at)
 
     async def validate(
         self, numbered: Sequence[tuple[int, object]], generations: dict[str, int] | None = None
@@ -102,9 +103,11 @@ class JobStream:
         if now - self._read_at >= CLOCK_REFRESH:
             self._read_at = now
             self._reader.reset(now)
-        parents = self._creation.new_parent_finder(generations) if generations is not None else None
+        parents = (
+            self._validator.new_parent_finder(generations) if generations is not None else None
+        )
         items = [data for _, data in numbered]
-        checked = await self._creation.validate_many(self._reader, items, parents)
+        checked = await self._validator.validate_many(self._reader, items, parents)
         key = self._key
         if key is None:
             return [

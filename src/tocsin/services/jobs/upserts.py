@@ -16,7 +16,7 @@ from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.pacing import Pacer
 from tocsin.services.common.validation import STRICT, require_object
-from tocsin.services.jobs.creation import BATCH_SLICE
+from tocsin.services.jobs.creation_validation import BATCH_SLICE
 from tocsin.services.jobs.dependencies import sort_parents_first
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
