@@ -148,15 +148,15 @@ class JobCreator(ScopedService):
         Each result is ``None`` on success, the existing job for a repeated request, or the error.
         """
 
-        async def store(one: NewJob, keyed: IdempotencyKey | None) -> JobView | None:
+        async def store(new: NewJob, keyed: IdempotencyKey | None) -> JobView | None:
             try:
-                taken = await self._store_jobs([one], keyed, now, self._audit_entry(one, now))
+                taken = await self._store_jobs([new], keyed, now, self._audit_entry(new, now))
             except InvalidInput as error:
                 raise _strip_batch_prefix(error) from None
             return None if taken is None else taken[0]
 
         found = await asyncio.gather(
-            *(store(one, keyed) for one, keyed in new_jobs), return_exceptions=True
+            *(store(new, keyed) for new, keyed in new_jobs), return_exceptions=True
         )
         outcomes: list[JobView | Exception | None] = []
         for outcome in found:

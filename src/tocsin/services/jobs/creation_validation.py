@@ -129,14 +129,14 @@ class CreationValidator(ScopedService):
         ]
         for start in range(0, len(order), BATCH_SLICE):
             indexes = order[start : start + BATCH_SLICE]
-            checked = await self.validate_many(reader, [items[one] for one in indexes], parents)
-            for index, one in zip(indexes, checked, strict=True):
-                if isinstance(one, NewJob):
-                    new_jobs[index] = one
-                elif isinstance(one, InvalidInput):
-                    problems.extend(one.with_prefix(f"jobs.{index}").problems)
+            checked = await self.validate_many(reader, [items[index] for index in indexes], parents)
+            for index, outcome in zip(indexes, checked, strict=True):
+                if isinstance(outcome, NewJob):
+                    new_jobs[index] = outcome
+                elif isinstance(outcome, InvalidInput):
+                    problems.extend(outcome.with_prefix(f"jobs.{index}").problems)
                 else:
-                    raise one
+                    raise outcome
             if len(problems) >= MAX_PROBLEMS:
                 break
             await asyncio.sleep(0)
@@ -187,16 +187,16 @@ class CreationValidator(ScopedService):
                 await pacer.pause()
             try:
                 fields, paused = split_paused(item) if runner else (item, False)
-                one = reader.read(fields)
-                if one.job.spec.schedule.days is not None:
-                    calendars = calendars or await load_calendars(self._store, one.job.namespace)
-                    one = _with_calendar(one, calendars)
-                if one.job.spec.after:
+                new = reader.read(fields)
+                if new.job.spec.schedule.days is not None:
+                    calendars = calendars or await load_calendars(self._store, new.job.namespace)
+                    new = _with_calendar(new, calendars)
+                if new.job.spec.after:
                     parents = parents or ParentFinder(self._store, self._scope)
-                    one = await self._with_parents(one, parents)
+                    new = await self._with_parents(new, parents)
                 if runner:
-                    one = mark_managed(one, runner, paused=paused)
-                spec = one.job.spec
+                    new = mark_managed(new, runner, paused=paused)
+                spec = new.job.spec
                 if limits.min_intervals:
                     limits.check_schedule(self._scope.namespace, spec.schedule)
                 if not whole:
@@ -209,7 +209,7 @@ class CreationValidator(ScopedService):
                 if use := spec.target.credential_use():
                     credentials = credentials or CredentialCatalog(self._store)
                     await credentials.require(self._scope.namespace, use)
-                if self._vault is not None and (one.written is None or "secret" in one.written):
+                if self._vault is not None and (new.written is None or "secret" in new.written):
                     await self._vault.require_secrets(self._scope.namespace, spec.target)
                 if (pool := spec.pool) is not None:
                     if pools is None:
@@ -224,9 +224,9 @@ class CreationValidator(ScopedService):
                 checked.append(error.without_frames())
             else:
                 # Encoded here, where the loop is paced, and only once.
-                checked.append(one if one.written else replace(one, written=one.text))
+                checked.append(new if new.written else replace(new, written=new.text))
                 if parents is not None:
-                    parents.add(one.job)
+                    parents.add(new.job)
         return checked
 
     async def _with_parents(self, new: NewJob, parents: ParentFinder) -> NewJob:
