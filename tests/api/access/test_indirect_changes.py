@@ -8,7 +8,6 @@ from tests.api.dependencies.driver import site
 from tests.api.harness import JOBS, serving
 from tests.api.runners.schedules import NIGHTLY, errors
 from tests.api.sources.inventories import send
-from tocsin.services.common import documents
 from tocsin.services.jobs.definitions import JobDefaults
 
 __all__ = ["chains", "site"]
@@ -109,9 +108,9 @@ async def test_a_monitor_that_changes_during_the_review_is_reviewed_again(chains
     editor, store = await chains.server.of(role="editor"), chains.api.store
     list_followers = store.list_followers
 
-    async def edit_meanwhile(parent):
+    async def edit_meanwhile(*arguments, **options):
         monkeypatch.undo()
-        found = await list_followers(parent)
+        found = await list_followers(*arguments, **options)
         await chains.api.ask("PATCH", f"{API}/monitors/spare", json=HOURLY)
         await chains.put("jobs/late", {"after": [{"monitor": "spare"}], **COMMAND})
         return found
@@ -286,7 +285,7 @@ async def test_a_purge_is_audited_for_each_job_that_loses_runs(chains):
 
 
 async def test_a_change_of_a_pool_is_audited_for_each_of_its_jobs(chains, monkeypatch):
-    monkeypatch.setattr(documents, "AUDIT_BATCH", 1)
+    monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", 1)
     await chains.put("pools/db", {"concurrency": 5, "description": "new"})
     assert await chains.audited("job.limit") == {}
     await chains.put("pools/db", {"concurrency": 1})

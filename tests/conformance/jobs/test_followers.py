@@ -1,5 +1,6 @@
 """The search for the jobs that an edit of a parent reaches."""
 
+import pytest
 from msgspec.structs import replace
 
 from tests.support.build import job
@@ -7,6 +8,22 @@ from tests.support.drive import add
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
+from tocsin.domain.targets.http import BodyKind, HttpTarget
+from tocsin.services.jobs.followers import FollowerWalk
+
+
+@pytest.fixture(autouse=True)
+def small_pages(monkeypatch):
+    monkeypatch.setattr("tocsin.store.sql.dependencies.followers.JOBS_PER_READ", 2)
+
+
+async def list_followers(store, origin, **options):
+    """Return the name of each follower, with that of its parent and the parent's position."""
+    walk, found = FollowerWalk(store, origin, origin.name, **options), {}
+    async for follower, parent in walk:
+        found[follower.job.name] = parent, follower.position
+        walk.descend(follower, follower.job.name)
+    return found
 
 
 def child(name, *parents, inherits=True):
@@ -29,11 +46,13 @@ async def test_followers_are_the_children_and_the_jobs_that_inherit_through_them
         child("heir-of-scheduled", "scheduled"),
         child("heir-of-join", "join"),
     )
-    *children, last = await store.list_followers(root)
-    found = {follower.job.name: (follower.parent_id, follower.position) for follower in children}
-    assert found == {"heir": (root.id, 0), "scheduled": (root.id, 0), "join": (root.id, 1)}
-    assert (last.job.name, last.parent_id) == ("grandchild", job("heir").id)
-    assert await store.list_followers(last.job) == []
+    assert await list_followers(store, root) == {
+        "heir": ("root", 0),
+        "scheduled": ("root", 0),
+        "join": ("root", 1),
+        "grandchild": ("heir", 0),
+    }
+    assert await list_followers(store, job("grandchild")) == {}
 
 
 async def test_the_followers_that_a_success_starts_are_found_without_the_others(store):
@@ -51,5 +70,22 @@ async def test_the_followers_that_a_success_starts_are_found_without_the_others(
         unscheduled("join", "other", "root"),
         child("scheduled", "root", inherits=False),
     )
-    found = await store.list_followers(root, unscheduled=True)
-    assert [follower.job.name for follower in found] == ["heir", "grandchild"]
+    assert list(await list_followers(store, root, unscheduled=True)) == ["heir", "grandchild"]
+
+
+@pytest.mark.parametrize("text", ["plain", "{{ since }}", "\ud800 {{since}}"], ids=len)
+@pytest.mark.parametrize("kind", [str, list, dict])
+async def test_an_outline_lacks_only_what_a_call_sends(store, kind, text):
+    body = {str: "x" * 20_000 + text, list: [*[[]] * 500, text], dict: {"a": [[]] * 500, "b": text}}
+    target = HttpTarget(url="https://example.com/", body_kind=BodyKind.JSON, body=body[kind])
+    full = job("heir", after=(Parent(name="root"),), tags=("a",), metadata={"a": 1})
+    full = replace(full, spec=replace(full.spec, target=target))
+    await add(store, job("root"), full)
+    found = await store.find_outlines("default", ["heir", full.id, "missing"])
+    assert list(found.values()) == [found["heir"]] * 2
+    outline = found["heir"].spec
+    assert replace(outline, target=target, metadata={"a": 1}) == full.spec
+    assert replace(outline.target, body=target.body) == target
+    assert (type(outline.target.body), outline.target.uses_since) == (kind, "since" in text)
+    assert len(str(outline.target.body)) < 4_200 if kind is str else len(outline.target.body) <= 1
+    assert await store.find_outlines("other", ["heir", full.id]) == {}

@@ -1,6 +1,6 @@
 """What follows from the links between jobs: inherited schedules, and cycles."""
 
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from graphlib import CycleError, TopologicalSorter
 from typing import NamedTuple
@@ -26,9 +26,9 @@ class Follower(NamedTuple):
     """A job with its link to one parent."""
 
     job: Job
-    parent_id: str
     position: int
     """That of the parent in the job's ``after``."""
+    has_children: bool
 
     @property
     def inherits(self) -> bool:
@@ -41,16 +41,19 @@ def affects_children(before: Job | Monitor, after: Job | Monitor) -> bool:
     return (before.name, before.spec.schedule) != (after.name, after.spec.schedule)
 
 
-def trace_edit(parent: Job | Monitor, followers: Iterable[Follower]) -> Iterator[tuple[Job, Job]]:
-    """Yield each job that an edited parent changes, before and after; parents must come first."""
-    edited: dict[str, Job | Monitor] = {parent.id: parent}
-    for job, parent_id, position in followers:
-        if parent_id in edited:
-            parents: list[Job | Monitor | None] = [None] * len(job.spec.after)
-            parents[position] = edited[parent_id]
-            if (spec := follow_parents(job.spec, parents)) != job.spec:
-                edited[job.id] = changed = replace(job, spec=spec)
-                yield job, changed
+class PassedOn(NamedTuple):
+    """What children copy from a parent."""
+
+    name: str
+    schedule: Schedule | None
+
+
+def follow_edit(follower: Follower, parent: PassedOn) -> JobSpec:
+    """Return a follower's definition after an edit of that parent."""
+    spec = follower.job.spec
+    parents: list[PassedOn | None] = [None] * len(spec.after)
+    parents[follower.position] = parent
+    return _follow(spec, parents)
 
 
 def parent_job_names(spec: JobSpec) -> list[str]:
@@ -64,29 +67,24 @@ def gains_trigger(before: Job, after: Job) -> bool:
     return new.inherits_schedule and new.schedule.is_on_demand and new.after[:1] != old.after[:1]
 
 
-def trace_success(parent: Job | Monitor, followers: Iterable[Follower]) -> Iterator[Job]:
-    """Yield the jobs that an unscheduled parent's success starts; parents must come first."""
-    started = {parent.id}
-    for follower in followers:
-        job = follower.job
-        if follower.inherits and follower.parent_id in started and job.status is JobStatus.ACTIVE:
-            started.add(job.id)
-            yield job
-
-
 def follow_parents(spec: JobSpec, parents: Sequence[Job | Monitor | None]) -> JobSpec:
     """Return a definition with its parents' present names, and the schedule that it inherits.
 
     An unreadable parent is ``None``, and changes nothing.
     """
+    passed = [PassedOn(parent.name, parent.spec.schedule) if parent else None for parent in parents]
+    return _follow(spec, passed)
+
+
+def _follow(spec: JobSpec, parents: Sequence[PassedOn | None]) -> JobSpec:
     after = tuple(
         entry if parent is None else replace(entry, name=parent.name)
         for entry, parent in zip(spec.after, parents, strict=True)
     )
     schedule = spec.schedule
     if spec.inherits_schedule and (first := parents[0]) is not None:
-        if first.spec.schedule is not None:
-            schedule = keep_pins(schedule, replace(first.spec.schedule, jitter=0))
+        if first.schedule is not None:
+            schedule = keep_pins(schedule, replace(first.schedule, jitter=0))
         elif not after[0].standby:  # A standby keeps its times, and so reports what it cannot tell.
             schedule = Schedule(kind=OnDemand())
     return replace(spec, after=after, schedule=schedule)

@@ -47,7 +47,7 @@ class ActiveSilenceService(ScopedService):
     ) -> Sequence[ActiveSilence]:
         """Return the silences of jobs and monitors; unknown ids are ignored."""
         scope = self._scope
-        jobs = await self._store.get_jobs(job_ids)
+        jobs = await self._store.find_outlines(self._scope.namespace, job_ids)
         subjects = [as_subject(job) for job in jobs.values() if scope.can_see(job)]
         for one in monitor_ids:
             found = await self._store.find_monitor(scope.namespace, one)

@@ -95,7 +95,9 @@ class IncidentTimelineService(ScopedService):
         # Entries about executions name their job, and a deleted job's name may be another's now.
         jobs = [
             job
-            for job in (await self._store.get_jobs(ids[SubjectKind.JOB])).values()
+            for job in (
+                await self._store.find_outlines(self._scope.namespace, ids[SubjectKind.JOB])
+            ).values()
             if job.status is not JobStatus.DELETED and self._scope.can_see(job)
         ]
         # A key that is limited to tags cannot read pools.

@@ -237,7 +237,9 @@ class BackfillService(AuditedService[_Store]):
         )
 
     async def _with_jobs(self, backfills: Sequence[Backfill]) -> list[tuple[Job, Backfill]]:
-        jobs = await self._store.get_jobs([backfill.job_id for backfill in backfills])
+        jobs = await self._store.find_outlines(
+            self._scope.namespace, [backfill.job_id for backfill in backfills]
+        )
         pairs = ((jobs.get(backfill.job_id), backfill) for backfill in backfills)
         return [(job, backfill) for job, backfill in pairs if job and self._scope.can_see(job)]
 

@@ -14,15 +14,13 @@ from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.common.if_match import MAX_ATTEMPTS, VersionCondition, require_version
+from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.store.port import AuditStore, DocumentStore, NodeReader
 from tocsin.store.port.documents import Document, DocumentKind
-
-AUDIT_BATCH = 1_000
-"""Audit entries of a document's users in one transaction. With more, fires would wait for it."""
 
 MAX_DOCUMENTS = 1_000
 """Maximum number of documents per kind and namespace."""
@@ -156,22 +154,23 @@ class DocumentService(AuditedService[StoreT_co], ABC):
                 await self._after_save()
                 return before, False
             action = "create" if before is None else "update"
-            indirect = () if before is None else await self._review_users(before, after)
+            indirect = (
+                IndirectAudit() if before is None else await self._review_users(before, after)
+            )
             stored = await self._store.put_document(
                 after,
                 if_version=None if before is None else before.version,
-                audit=[self._audit_entry(action, before, after), *indirect[:AUDIT_BATCH]],
+                audit=[self._audit_entry(action, before, after), *indirect.first],
             )
             if stored:
                 await self._after_save()
-                for start in range(AUDIT_BATCH, len(indirect), AUDIT_BATCH):
-                    await self._store.add_audit(indirect[start : start + AUDIT_BATCH])
+                await indirect.save_rest(self._store)
                 return after, before is None
         raise Conflict(f"{name!r} is being edited concurrently; try again")
 
-    async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:  # noqa: ARG002
+    async def _review_users(self, before: Document, after: Document) -> IndirectAudit:  # noqa: ARG002
         """Check what an update changes in other resources, and return their audit entries."""
-        return ()
+        return IndirectAudit()
 
     async def _after_save(self) -> None:
         """Do nothing by default. Subclasses override this to act after each save request."""

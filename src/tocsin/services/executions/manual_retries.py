@@ -174,8 +174,8 @@ class RetryService(ScopedService):
         while True:
             page = await executions.page(replace(query, cursor=cursor))
             seen, cursor = seen + len(page.items), page.next
-            jobs |= await self._store.get_jobs(
-                list({one.job_id for one in page.items} - jobs.keys())
+            jobs |= await self._store.find_outlines(
+                self._scope.namespace, list({one.job_id for one in page.items} - jobs.keys())
             )
             runnable = [run for run in page.items if is_runnable(jobs.get(run.job_id))]
             failed += [run for run in runnable if not paused or _is_owed(run, jobs[run.job_id])]

@@ -158,7 +158,9 @@ class ExecutionService(AuditedService[_Store]):
         wait = await self._store.pool_wait(execution.id, now=self._now())
         if wait is None or self._scope.sees_all_jobs:
             return wait
-        jobs = await self._store.get_jobs([one.job_id for one in wait.holders])
+        jobs = await self._store.find_outlines(
+            self._scope.namespace, [one.job_id for one in wait.holders]
+        )
         visible = {job.id for job in jobs.values() if self._scope.can_see(job)}
         return replace(wait, holders=[one for one in wait.holders if one.job_id in visible])
 
@@ -372,7 +374,8 @@ class ExecutionService(AuditedService[_Store]):
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
         admit = partial(_admit, execution)
-        audit = [entry, *await IndirectChanges.of(self).review_run(job)]
+        indirect = await IndirectChanges.of(self).review_run(job)
+        audit = [entry, *indirect.first]
         try:
             added = await self._store.add_execution(
                 execution, admit=admit, now=now, period=period, request=request, audit=audit
@@ -394,6 +397,7 @@ class ExecutionService(AuditedService[_Store]):
         if stored.id != execution.id:
             return RequestedExecution(execution=stored, replayed=True)
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
+        await indirect.save_rest(self._store)
         return RequestedExecution(execution=stored)
 
     async def get_job(self, ref: str) -> JobView:

@@ -86,7 +86,8 @@ class HookService(AuditedService[_Store]):
         (await UpgradeGuard.load(self._store, now)).require([HOOK])
         token = new_token()
         hook = Hook(job_id=job.id, token_hash=hash_text(token), created_at=now)
-        await self._store.put_hook(hook, audit=[entry, *indirect])
+        await self._store.put_hook(hook, audit=[entry, *indirect.first])
+        await indirect.save_rest(self._store)
         return hook, token
 
     async def delete(self, ref: str) -> None:
@@ -120,7 +121,7 @@ class HookService(AuditedService[_Store]):
         ) -> tuple[Execution, IdempotentRequest | None, list[AuditEntry]]:
             run = replace(due, id=execution_id(job.id, fire_time, salt), fire_time=fire_time)
             entry = caller._audit_entry("job.trigger", job, describe_trigger(run))
-            return run, _remember(delivery, run), [entry, *indirect]
+            return run, _remember(delivery, run), [entry, *indirect.first]
 
         run, request, audit = build(now)
         added = await self._store.add_execution(
@@ -131,6 +132,7 @@ class HookService(AuditedService[_Store]):
             return Receipt(execution_id=str(added.result), execution=earlier, repeated=True)
         stored, replaced = added
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
+        await indirect.save_rest(self._store)
         return Receipt(execution_id=stored.id, execution=stored)
 
     async def report_refusal(self, job: Job, reason: RefusalReason, detail: str) -> None:

@@ -33,16 +33,16 @@ from tocsin.domain.dependencies.model import (
 )
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.jobs.model import Job, JobSpec
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.services.common.durations import read_duration
-from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.validation import add_problem
 from tocsin.services.jobs.minimum_interval import require_min_interval
 from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.services.jobs.targets.base import Problems
 from tocsin.store.port import ChildReader, JobStore, MonitorDefinitionStore
+from tocsin.store.port.write_cost import JOBS_PER_READ
 
 MAX_LISTED_CHILDREN = 200
 
@@ -113,7 +113,7 @@ def require_inherited_interval(spec: JobSpec, minimum: Millis, before: Job | Non
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class Relatives:
-    """The parents and children of a job that a caller can see."""
+    """The outlines of the parents and children of a job that a caller can see."""
 
     parents: Sequence[tuple[Parent, Job | Monitor | None]]
     children: Sequence[Job]
@@ -141,18 +141,23 @@ class ParentFinder:
 
     async def load_ancestors(self, names: Iterable[str]) -> None:
         """Load some jobs and the ancestors that are not measured yet, a generation at a time."""
-        level = {name for name in names if name not in self._parents}
+        named = level = {name for name in names if name not in self._parents}
         while level:
-            found = await self._store.find_jobs(self._scope.namespace, sorted(level))
-            self._parents |= {name: [] for name in level}
-            for job in found.values():
-                self.add(job)
-            level = {
-                parent
-                for name in found
-                for parent in self._parents[name]
-                if parent not in self._parents and parent not in self._generations
-            }
+            ordered = sorted(level)
+            self._parents |= {name: [] for name in ordered}
+            level = set()
+            for start in range(0, len(ordered), JOBS_PER_READ):
+                some = ordered[start : start + JOBS_PER_READ]
+                found = await self._store.find_outlines(self._scope.namespace, some)
+                for job in (job for name, job in found.items() if name == job.name):
+                    if job.name in named:
+                        self._found[SubjectKind.JOB, job.name] = job
+                    self._parents[job.name] = parents = parent_job_names(job.spec)
+                    level.update(
+                        parent
+                        for parent in parents
+                        if parent not in self._parents and parent not in self._generations
+                    )
 
     async def resolve(self, spec: JobSpec, previous: Job | None = None) -> JobSpec:
         """Return a definition with the schedule that it inherits.
@@ -214,10 +219,8 @@ class ParentFinder:
                 monitor = await self._store.find_monitor(namespace, entry.name)
                 found = None if monitor is None else monitor.monitor
             else:
-                found = (await self._store.find_jobs(namespace, [entry.name])).get(entry.name)
-                if found is None and looks_like_uuid(entry.name):
-                    view = await self._store.get_job(namespace, entry.name, now=0)
-                    found = view.job if view and view.job.status != "deleted" else None
+                job = (await self._store.find_outlines(namespace, [entry.name])).get(entry.name)
+                found = job if job and job.status is not JobStatus.DELETED else None
             self._found[key] = found
         return self._found[key]
 

@@ -11,7 +11,6 @@ from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR
-from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import JobStore, MonitorDefinitionStore
 
@@ -64,9 +63,7 @@ class HiddenParents(ScopedService):
         if kind == MONITOR:
             found = {ref: await self._store.find_monitor(namespace, ref) for ref in refs}
             return {ref: current.monitor for ref, current in found.items() if current}
-        ids = [ref for ref in refs if looks_like_uuid(ref)]
-        by_name = await self._store.find_jobs(namespace, sorted(refs)) if refs else {}
-        return {**by_name, **(await self._store.get_jobs(ids) if ids else {})}
+        return await self._store.find_outlines(namespace, sorted(refs)) if refs else {}
 
 
 def _conceal(value: Any, find_id: _FindId) -> Any:

@@ -10,22 +10,18 @@ from typing import Any, Protocol
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.edits import edit_schedule
-from tocsin.domain.dependencies.graph import (
-    affects_children,
-    gains_trigger,
-    trace_edit,
-    trace_success,
-)
+from tocsin.domain.dependencies.graph import PassedOn, affects_children, follow_edit, gains_trigger
 from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.jobs.codec import spec_to_json
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.masking import masked_diff
-from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import AuditedService, CallerScope
+from tocsin.services.jobs.followers import FollowerWalk, stream_jobs
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import may_maintain
 from tocsin.store.port import (
@@ -37,8 +33,6 @@ from tocsin.store.port import (
     MonitorDefinitionStore,
 )
 from tocsin.store.port.documents import ResourceUser
-
-JOBS_PER_READ = 500
 
 
 class IndirectChangeStore(
@@ -98,23 +92,29 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             entries.append(self._entry(action, _subject(job), _name(origin)))
         return entries
 
-    async def review_run(self, job: Job) -> list[AuditEntry]:
+    async def review_run(self, job: Job) -> IndirectAudit:
         """Review a requested run, whose success starts the followers of an unscheduled job."""
-        if not job.spec.schedule.is_on_demand:
-            return []
-        followers = await self._store.list_followers(job, unscheduled=True)
-        return self.review_action("job.trigger", trace_success(job, followers), job)
+        audit = IndirectAudit()
+        if job.spec.schedule.is_on_demand:
+            walk = FollowerWalk(self._store, job, None, unscheduled=True)
+            async for follower, _ in walk:
+                if follower.inherits and follower.job.status is JobStatus.ACTIVE:
+                    audit.add(*self.review_action("job.trigger", [follower.job], job))
+                    walk.descend(follower, None)
+        return audit
 
-    async def review_trigger_source(self, action: str, job: Job) -> list[AuditEntry]:
+    async def review_trigger_source(self, action: str, job: Job) -> IndirectAudit:
         """Review a new trigger URL or first parent, which will also start a job's followers."""
-        if not job.spec.schedule.is_on_demand:
-            return []
-        # Paused ones too, because nothing reviews the source when they resume.
-        links = await self._store.list_followers(job)
-        followers = [link.job for link in links if link.inherits]
-        for follower in followers:
-            require_reach(self._scope, follower, edit=True)
-        return self.review_action(action, followers, job)
+        audit = IndirectAudit()
+        if job.spec.schedule.is_on_demand:
+            walk = FollowerWalk(self._store, job, None)
+            async for follower, _ in walk:
+                # Paused ones too, because nothing reviews the source when they resume.
+                if follower.inherits:
+                    require_reach(self._scope, follower.job, edit=True)
+                    audit.add(self._entry(action, _subject(follower.job), _name(job)))
+                    walk.descend(follower, None)
+        return audit
 
     async def review_end_of_backfill(self, job: Job) -> list[AuditEntry]:
         """Review the end of a job's running backfill, which ends those that follow it."""
@@ -123,37 +123,39 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         if not ids:
             return []
         running = [child.job_id for child in await self._store.get_backfills(ids) if child.running]
-        followers = await self._store.get_jobs(running)
+        followers = await self._store.find_outlines(self._scope.namespace, running)
         return self.review_action("job.cancel_backfill", followers.values(), job)
 
     async def review_edit(
         self, before: Job | Monitor, after: Job | Monitor, limits: LimitCache
-    ) -> list[AuditEntry]:
+    ) -> IndirectAudit:
         """Review the edit of a parent, whose children take over its name and schedule."""
-        entries, checked = [], set[Schedule]()
+        audit, checked = IndirectAudit(), set[Schedule]()
         if isinstance(before, Job) and isinstance(after, Job) and gains_trigger(before, after):
-            entries += await self.review_trigger_source("job.link", after)
+            audit = await self.review_trigger_source("job.link", after)
         if not affects_children(before, after):
-            return entries
-        edits = trace_edit(after, await self._store.list_followers(after))
-        async for old, new in cooperatively(edits):
+            return audit
+        walk = FollowerWalk(self._store, after, PassedOn(after.name, after.spec.schedule))
+        async for follower, parent in walk:
+            old, new = follower.job, follow_edit(follower, parent)
+            if new == old.spec:
+                continue
             require_reach(self._scope, old, edit=True)
-            if (schedule := new.spec.schedule) != old.spec.schedule and schedule not in checked:
+            if (schedule := new.schedule) != old.spec.schedule and schedule not in checked:
                 checked.add(schedule)
                 if problems := await limits.find_schedule_problems(old.namespace, schedule):
                     (problem,) = problems
                     raise self._limit_error(problem.field, old, problem.message)
-            diff = masked_diff(spec_to_json(old.spec), spec_to_json(new.spec))
-            entries.append(self._entry("job.update", _subject(old), _name(after), *diff))
-        return entries
+            diff = masked_diff(spec_to_json(old.spec), spec_to_json(new))
+            audit.add(self._entry("job.update", _subject(old), _name(after), *diff))
+            walk.descend(follower, PassedOn(old.name, schedule))
+        return audit
 
-    async def review_days(
-        self, calendar: str, days: OpenDays, limits: LimitCache
-    ) -> list[AuditEntry]:
+    async def review_days(self, calendar: str, days: OpenDays, limits: LimitCache) -> IndirectAudit:
         """Review a calendar's new days, which become part of the schedules that name it."""
         namespace, via = self._scope.namespace, f"{DocumentKind.CALENDAR} {calendar}"
         users = await self._store.find_users(namespace, DocumentKind.CALENDAR, calendar)
-        entries, checked = [], set[Schedule]()
+        audit, checked = IndirectAudit(), set[Schedule]()
         async for job in self._load_jobs(users):
             require_reach(self._scope, job, edit=True)
             # A draft may have another version of the job.
@@ -164,32 +166,28 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                 # A job that is older than the limit must not block every edit of its calendar.
                 if problems and (new.shortest_gap() or 0) < (old.shortest_gap() or 0):
                     raise self._limit_error("", job, problems[0].message)
-            entries.append(self._entry("job.update", _subject(job), via))
+            audit.add(self._entry("job.update", _subject(job), via))
         for kind, name, _ in users:
             if kind == MONITOR and (found := await self._store.find_monitor(namespace, name)):
-                entries.append(self._entry("monitor.update", _subject(found.monitor), via))
+                audit.add(self._entry("monitor.update", _subject(found.monitor), via))
             elif kind == DocumentKind.SILENCE:
                 # Not an update, whose entry the timeline reads as the whole silence.
                 subject = AuditSubject(type=str(kind), name=name)
-                entries.append(self._entry("silence.reschedule", subject, via))
-        return entries
+                audit.add(self._entry("silence.reschedule", subject, via))
+        return audit
 
-    async def review_pool(self, pool: str) -> list[AuditEntry]:
+    async def review_pool(self, pool: str) -> IndirectAudit:
         """Review a pool's new limits, which govern its jobs without changing their definitions."""
         users = await self._store.find_users(self._scope.namespace, DocumentKind.POOL, pool)
-        entries = []
+        audit = IndirectAudit()
         async for job in self._load_jobs(users):
             require_reach(self._scope, job, edit=True)
-            entries.append(self._entry("job.limit", _subject(job), f"{DocumentKind.POOL} {pool}"))
-        return entries
+            audit.add(self._entry("job.limit", _subject(job), f"{DocumentKind.POOL} {pool}"))
+        return audit
 
-    async def _load_jobs(self, users: Sequence[ResourceUser]) -> AsyncIterator[Job]:
+    def _load_jobs(self, users: Sequence[ResourceUser]) -> AsyncIterator[Job]:
         names = [user.name for user in users if user.kind == JOB]
-        for start in range(0, len(names), JOBS_PER_READ):
-            some = names[start : start + JOBS_PER_READ]
-            found = await self._store.find_jobs(self._scope.namespace, some)
-            async for job in cooperatively(found.values()):
-                yield job
+        return stream_jobs(self._store, self._scope.namespace, names)
 
     def _limit_error(self, field: str, job: Job, cause: str) -> InvalidInput:
         subject = _mention(self._scope, job)

@@ -51,7 +51,8 @@ class JobWriter(AuditedService[WriterStore]):
         reviewer = IndirectChanges.of(self)
         indirect = await reviewer.review_edit(view.job, change.job, self._namespace_limits)
         if change.job.status is JobStatus.CANCELLED:
-            indirect += await reviewer.review_end_of_backfill(view.job)
+            for entry in await reviewer.review_end_of_backfill(view.job):
+                indirect.add(entry)
         now = self._now()
         stored: JobChange | None = change
 
@@ -72,11 +73,12 @@ class JobWriter(AuditedService[WriterStore]):
             cancel_waiting=change.cancel_waiting,
             closing=change.closing,
             now=now,
-            audit=[self._audit_entry(view.job, change.job, action), *indirect],
+            audit=[self._audit_entry(view.job, change.job, action), *indirect.first],
         )
         if ended is None or stored is None:
             return None
         self._publish_change(stored, ended)
+        await indirect.save_rest(self._store)
         after = lifecycle.view_after_change(view, stored, ended)
         return structs.replace(after, warnings=warn_of_change(view, after, ended, now))
 

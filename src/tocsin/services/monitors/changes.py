@@ -1,6 +1,6 @@
 """The checks and the audit entry that every change of a monitor gets."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import Any, TypeAlias
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
@@ -13,6 +13,7 @@ from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.services.common.if_match import VersionCondition, require_version
+from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.jobs.indirect_changes import IndirectChanges
@@ -50,10 +51,12 @@ class MonitorChanges(MonitorQueries):
         await self._check_new_slug(found, decide)
         guard = await UpgradeGuard.load(self._store, self._now())
         reviewed: Monitor | None = None
-        indirect: Sequence[AuditEntry] = ()
+        indirect, has_reached_children = IndirectAudit(), False
         unreviewed: list[tuple[Monitor, Monitor]] = []
 
         def change(before: MonitorWithState) -> MonitorEdit | None:
+            nonlocal has_reached_children
+            has_reached_children = False
             require_version(match, before.monitor.name, before.monitor.version)
             now = self._now()
             decided = decide(before, now)
@@ -67,6 +70,7 @@ class MonitorChanges(MonitorQueries):
             ):
                 unreviewed.append((before.monitor, monitor))  # The review cannot run in here.
                 return None
+            has_reached_children = reaches_children
             diff = masked_diff(
                 audit_fields(before),
                 audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
@@ -76,7 +80,7 @@ class MonitorChanges(MonitorQueries):
                 step=step,
                 audit=[
                     self._audit_entry(action, monitor, *diff),
-                    *(indirect if reaches_children else ()),
+                    *(indirect.first if reaches_children else ()),
                 ],
             )
 
@@ -88,11 +92,13 @@ class MonitorChanges(MonitorQueries):
             after = await self._store.change_monitor(found.monitor.id, change)
         if after is None:
             raise monitor_not_found(ref)
+        if has_reached_children:
+            await indirect.save_rest(self._store)
         return after
 
     async def _review_children(
         self, before: Monitor, after: Monitor, *, synced: bool
-    ) -> Sequence[AuditEntry]:
+    ) -> IndirectAudit:
         try:
             return await IndirectChanges.of(self).review_edit(before, after, self._limits)
         except (Forbidden, InvalidInput) as error:

@@ -45,6 +45,7 @@ from tocsin.store.port import (
     StorageLimits,
     StoredSecret,
 )
+from tocsin.store.port.dependencies import FollowerCursor
 from tocsin.store.port.documents import Document, ResourceUser
 from tocsin.store.port.jobs import name_taken_problem
 from tocsin.store.port.monitors import (
@@ -229,6 +230,13 @@ class DraftStore:
         found.update((one, self._written_jobs[one]) for one in names if one in self._written_jobs)
         return {name: job for name, job in found.items() if job.status is not JobStatus.DELETED}
 
+    async def find_outlines(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
+        """Find jobs by name, as the draft has written them, or by id."""
+        unwritten = [ref for ref in refs if ref not in self._written_jobs]
+        found = await self._store.find_outlines(namespace, unwritten) if unwritten else {}
+        written = (self._written_jobs[ref] for ref in refs if ref in self._written_jobs)
+        return found | {job.name: job for job in written if job.status is not JobStatus.DELETED}
+
     async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
         """List the jobs that name a job or monitor which the draft has read."""
         stored = await self._store.list_children(parent_id, limit=limit)
@@ -240,21 +248,22 @@ class DraftStore:
         return [*unchanged, *self._children.get(key, ())][:limit]
 
     async def list_followers(
-        self, parent: Job | Monitor, *, unscheduled: bool = False
-    ) -> Sequence[Follower]:
+        self, origin: Job | Monitor, cursor: FollowerCursor, *, unscheduled: bool = False
+    ) -> tuple[Sequence[Follower], FollowerCursor | None]:
         """List the stored followers of a parent, as far as the draft has kept their links."""
-        if isinstance(parent, Job) and parent.spec.inherits_schedule:
-            old = self._read_jobs[parent.id]
-            same_link = old.spec.inherits_schedule and old.spec.after[0] == parent.spec.after[0]
-            if same_link and old.name == parent.name:
-                return ()  # They were listed for the edit that it follows, so a chain is read once.
+        if isinstance(origin, Job) and origin.spec.inherits_schedule:
+            old = self._read_jobs[origin.id]
+            same_link = old.spec.inherits_schedule and old.spec.after[0] == origin.spec.after[0]
+            if same_link and old.name == origin.name:
+                # They were listed for the edit that it follows, so a chain is read once.
+                return (), None
         followers = []
-        links = await self._store.list_followers(parent, unscheduled=unscheduled)
-        for stored, parent_id, position in links:
+        links, rest = await self._store.list_followers(origin, cursor, unscheduled=unscheduled)
+        for stored, position, has_children in links:
             job, link = self._jobs.get(stored.name, stored), stored.spec.after[position]
             if job.status is not JobStatus.DELETED and link in job.spec.after:
-                followers.append(Follower(job, parent_id, job.spec.after.index(link)))
-        return followers
+                followers.append(Follower(job, job.spec.after.index(link), has_children))
+        return followers, rest
 
     def _write_job(self, job: Job) -> None:
         self._written_jobs[job.name] = job

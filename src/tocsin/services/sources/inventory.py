@@ -19,6 +19,7 @@ from tocsin.domain.sources.model import MAX_WARNINGS, EntryWarning, Inventory, S
 from tocsin.domain.sources.names import monitor_name, monitor_prefix, source_tag
 from tocsin.domain.value import Json
 from tocsin.services.calendars.lookup import load_calendars
+from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.inventories import Comparison, compare_inventory
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.pacing import cooperatively
@@ -100,6 +101,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
         """``False`` if a concurrent request kept an entry from being stored."""
         self._new: list[tuple[MonitorWithState, AuditEntry]] = []
         self._edited: list[tuple[str, MonitorEditor]] = []
+        self._indirect: dict[str, IndirectAudit] = {}
         self._deleted: list[tuple[str, AuditEntry]] = []
 
     async def apply(self, entries: Sequence[EntryIn], digest: str | None) -> Inventory:
@@ -206,11 +208,13 @@ class InventoryWriter(AuditedService[InventoryStore]):
             )
         except (Forbidden, InvalidInput) as error:
             self._warn(entry.key, f"its schedule was not changed: {error}")
-            spec, indirect = replace(after.spec, schedule=before.spec.schedule), []
+            spec, indirect = replace(after.spec, schedule=before.spec.schedule), IndirectAudit()
             after = replace(after, spec=spec, entry=replace(entry, digest=""))
         if after != before:
             self._edit(before, after, indirect)
             self.changes["updated"] += 1
+            if indirect.first:  # Its children fill the transaction.
+                await self._flush()
 
     async def _remove(self, unlisted: Sequence[MonitorWithState], now: Millis) -> list[Monitor]:
         """Pause or delete the monitors that have left the inventory; return those that are kept."""
@@ -220,7 +224,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             assert entry is not None  # noqa: S101  # it is the source's
             if entry.removed_at is None:
                 kept.append(replace(monitor, entry=replace(entry, removed_at=now, digest="")))
-                self._edit(monitor, kept[-1], ())
+                self._edit(monitor, kept[-1], IndirectAudit())
                 self.changes["removed"] += 1
             elif now < entry.removed_at + self._limits.retention or (
                 await self._store.list_children(monitor.id, limit=1)
@@ -231,7 +235,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             await self._flush_if_full()
         return kept
 
-    def _edit(self, before: Monitor, after: Monitor, indirect: Sequence[AuditEntry]) -> None:
+    def _edit(self, before: Monitor, after: Monitor, indirect: IndirectAudit) -> None:
         def change(current: MonitorWithState) -> MonitorEdit | None:
             if current.monitor != before:
                 self._is_complete = False
@@ -242,7 +246,8 @@ class InventoryWriter(AuditedService[InventoryStore]):
             result = MonitorWithState(monitor=edited, state=step.state)
             diff = masked_diff(audit_fields(current), audit_fields(result))
             audit = [self._audit_entry("update", edited, *diff)] if any(diff) else []
-            return MonitorEdit(monitor=edited, step=step, audit=[*audit, *indirect])
+            self._indirect[before.id] = indirect
+            return MonitorEdit(monitor=edited, step=step, audit=[*audit, *indirect.first])
 
         self._edited.append((before.id, change))
 
@@ -267,6 +272,8 @@ class InventoryWriter(AuditedService[InventoryStore]):
                 self._source, batch, now=self._now(), limit=limit
             )
         )
+        while self._indirect:
+            await self._indirect.popitem()[1].save_rest(self._store)
         self.changes["created"] += len(added)
         missing = [current.monitor for current, _ in batch.new if current.monitor.name not in added]
         if not missing:

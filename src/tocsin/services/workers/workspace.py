@@ -26,14 +26,10 @@ from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.services.stats.timeline import TimelineService
 from tocsin.services.workers.main import call_node
 from tocsin.services.workers.pool import Turn
-from tocsin.store.port.write_cost import divide_by_cost
+from tocsin.store.port.write_cost import BYTES_PER_READ, JOBS_PER_READ, divide_by_cost
 
 P = ParamSpec("P")
 T = TypeVar("T")
-
-JOBS_PER_READ = 200
-BYTES_PER_READ = 1_048_576
-"""The stored jobs that the node decodes at once. They can then take 20 times that memory."""
 
 DOCUMENT_COPIES = 3
 """The least memory that stored documents take, in the node and a worker, for each byte."""

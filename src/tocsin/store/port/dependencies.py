@@ -12,7 +12,7 @@ What such a transaction cannot do at once is due for ``check_dependencies`` imme
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.executions.model import Execution
@@ -33,22 +33,30 @@ class DependencyChanges:
     """Whether it left work for ``check_dependencies``."""
 
 
+class FollowerCursor(NamedTuple):
+    """A position among the children of a job or monitor."""
+
+    parent_id: str
+    after: str | None = None
+
+
 class ChildReader(Protocol):
     """The search for the jobs that wait for a job or monitor."""
 
     async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
-        """List the jobs whose ``after`` names a job or monitor, oldest first."""
+        """List the outlines of the jobs whose ``after`` names a job or monitor, oldest first."""
 
     async def count_generations_below(self, job_id: str, *, limit: int) -> int:
         """Return the length of the longest chain of a job's descendants, up to ``limit``."""
 
     async def list_followers(
-        self, parent: Job | Monitor, *, unscheduled: bool = False
-    ) -> Sequence[Follower]:
-        """List a parent's children, and all jobs that inherit its schedule through them.
+        self, origin: Job | Monitor, cursor: FollowerCursor, *, unscheduled: bool = False
+    ) -> tuple[Sequence[Follower], FollowerCursor | None]:
+        """List as many children as fit into one read, and the cursor for the rest.
 
-        Parents come first. Unreadable jobs are left out. With ``unscheduled``, only jobs without
-        a schedule are read, and only through their first parent.
+        Below the ``origin`` of a change, these are only the jobs that inherit their schedule.
+        Unreadable jobs are left out. With ``unscheduled``, only jobs without a schedule are read,
+        and only through their first parent.
         """
 
 

@@ -218,6 +218,12 @@ class JobStore(Protocol):
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Return jobs keyed by name; unknown names are omitted."""
 
+    async def find_outlines(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
+        """Return the outline of each job that a name or id refers to. An id finds a deleted one.
+
+        An outline may lack the metadata and what a call sends, so it must not be stored or shown.
+        """
+
     async def list_unfinished_batches(self) -> Mapping[str, str]:
         """Return the namespaces with a committed batch whose jobs cannot all be read yet.
 

@@ -1,4 +1,4 @@
-"""How long new jobs occupy the database's writer, for which pings and results then wait."""
+"""How much is written or read at once. Pings and results wait for the database's writer."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import TypeVar
@@ -9,6 +9,10 @@ T = TypeVar("T")
 
 MAX_WRITE_COST = 2_000
 """The ``write_cost`` of one transaction: about 50 ms."""
+
+JOBS_PER_READ = 200
+BYTES_PER_READ = 524_288
+"""The stored jobs that the node decodes at once. They can then take 20 times that memory."""
 
 
 def write_cost(new: NewJob) -> int:

@@ -20,6 +20,7 @@ from tocsin.store.sql.common.metadata_keys import get_metadata, list_metadata, s
 from tocsin.store.sql.common.rows import job_from_row
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.jobs.cache import row_size
+from tocsin.store.sql.jobs.streaming import stream_job_rows
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.resources.users import select_job_candidates, select_monitor_candidates
@@ -58,7 +59,7 @@ def _read_users(
     conn: Connection, namespace: str, calendar: str, days: OpenDays
 ) -> Iterator[OutdatedUser]:
     candidates = select_job_candidates(conn, namespace, DocumentKind.CALENDAR, calendar)
-    for *row, fire_at in conn.execute(candidates.add_columns(_NEXT_FIRE)):
+    for *row, fire_at in stream_job_rows(conn, candidates.add_columns(_NEXT_FIRE)):
         with suppress(StoreCorrupt):  # The error is reported when the job is read.
             if is_outdated((job := job_from_row(row)).spec.schedule, calendar, days):
                 cost = USER_COST + row_size(row) // 500

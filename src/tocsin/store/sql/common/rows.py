@@ -5,7 +5,7 @@ Decoding does not validate, since this module wrote the rows. An unreadable job 
 """
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import asdict
 from functools import lru_cache
@@ -111,7 +111,7 @@ def job_row(job: Job, written: str | None = None) -> tuple[Any, ...]:
     )
 
 
-def job_from_row(row: Row) -> Job:
+def job_from_row(row: Row, parse: Callable[[str], Any] = load_json) -> Job:
     """Decode a job from a ``READ_JOB_COLUMNS`` row."""
     job_id, namespace, name, status, version, created_at, updated_at, spec = row[:8]
     paused_version, paused_at, paused_until, skipped_fire_at = row[8:]
@@ -120,7 +120,7 @@ def job_from_row(row: Row) -> Job:
             id=job_id,
             namespace=namespace,
             name=name,
-            spec=spec_from_json(load_json(spec)),
+            spec=spec_from_json(parse(spec)),
             status=_BY_STATUS[status],
             version=version,
             created_at=created_at,

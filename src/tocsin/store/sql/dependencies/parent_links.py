@@ -8,7 +8,6 @@ from sqlalchemy import Connection, bindparam, delete, exists, func, select, text
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
-    Follower,
     cycle_error,
     find_cycle,
     follow_parents,
@@ -19,14 +18,13 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.domain.schedule.previous_time import newest_at_or_before
+from tocsin.store.port.write_cost import JOBS_PER_READ
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.ids import is_id, sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
 from tocsin.store.sql.dependencies.work import has_children
-from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
 from tocsin.store.sql.monitors.rows import try_decode_monitor
@@ -44,10 +42,6 @@ _CHILDREN = (
     .limit(bindparam("limit"))
 )
 _LINKS_TO = select(job_parents).where(in_ids(link.parent_id))
-_UNSCHEDULED_LINKS_TO = _LINKS_TO.where(
-    link.position == 0,
-    select(jobs.c.kind).where(jobs.c.id == link.job_id).scalar_subquery() == OnDemand.name,
-)
 _STALE = select(link.job_id).where(text(STALE)).order_by(link.stale_since).limit(bindparam("limit"))
 _UPDATE_CHILDREN = update(job_parents).where(link.parent_id == bindparam("of"))
 _MARK_FRESH = update(job_parents).where(in_ids(link.job_id), text(STALE)).values(stale_since=None)
@@ -98,8 +92,10 @@ class ParentLinks:
         self._cache = cache
 
     def load_jobs(self, ids: Iterable[str]) -> dict[str, Job]:
-        """Load jobs by id, omitting unreadable ones."""
-        return load_jobs_by_id(self._conn, self._statements, self._cache, ids)
+        """Load the outlines of jobs by id, omitting unreadable ones."""
+        parts = sorted_chunks(filter(is_id, ids), JOBS_PER_READ)
+        rows = (row for part in parts for row in self._statements.load_jobs(self._conn, part))
+        return self._cache.decode_rows(rows, outlines=True)
 
     def load(self, job_ids: Iterable[str]) -> dict[str, list[LinkedParent]]:
         """Load the parents of jobs, in the order of ``after``. Jobs without any are omitted."""
@@ -124,26 +120,6 @@ class ParentLinks:
             )
             found.setdefault(row.job_id, []).append(parent)
         return found
-
-    def load_followers(self, parent_id: str, *, unscheduled: bool) -> list[Follower]:
-        """Implement ``ChildReader.list_followers``."""
-        followers: list[Follower] = []
-        level, links = [parent_id], _UNSCHEDULED_LINKS_TO if unscheduled else _LINKS_TO
-        while level:
-            parts = sorted_chunks(level)
-            rows = [row for part in parts for row in self._conn.execute(links, {"ids": part})]
-            rows = [row for row in rows if row.parent_id == parent_id or row.position == 0]
-            children = self.load_jobs(row.job_id for row in rows)
-            found = [
-                Follower(children[row.job_id], row.parent_id, row.position)
-                for row in sorted(rows, key=lambda row: row.job_id)
-                if row.job_id in children
-            ]
-            followers += [
-                child for child in found if child.inherits or child.parent_id == parent_id
-            ]
-            level = [child.job.id for child in found if child.inherits]
-        return followers
 
     def _load_rows(self, job_ids: Iterable[str]) -> list[Any]:
         parts = sorted_chunks(job_ids)
@@ -237,17 +213,18 @@ class ParentLinks:
         children = list_child_ids(conn, before.id, len(followed) + 1)
         if not children:
             return False
-        (parent,) = (one for one in self.load(children[:1])[children[0]] if one.id == before.id)
-        after, old = parent.subject or before, before.spec.schedule
-        if old != after.spec.schedule:
+        linked = self.load(children[:1])[children[0]]
+        (parent,) = (candidate for candidate in linked if candidate.id == before.id)
+        after, edit = parent.subject or before, {}
+        if before.spec.schedule != after.spec.schedule:
             edit = {"rescheduled_at": now, "last_period": _last_period(before, parent, now)}
-            conn.execute(_UPDATE_CHILDREN, {"of": before.id, **edit})
         elif before.name == after.name:
             return False
-        if set(children).issubset(followed):
-            return False
-        conn.execute(_UPDATE_CHILDREN, {"of": before.id, "stale_since": now})
-        return True
+        if is_stale := not set(children).issubset(followed):
+            edit["stale_since"] = now
+        if edit:
+            conn.execute(_UPDATE_CHILDREN, {"of": before.id, **edit})
+        return is_stale
 
     def mark_followed(self, job_ids: Collection[str]) -> None:
         """Clear the mark of those jobs whose definitions agree with their parents."""

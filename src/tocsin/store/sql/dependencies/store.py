@@ -1,9 +1,9 @@
 """The SQL implementation of ``DependencyStore``, and the last step of related transactions."""
 
 from collections.abc import Sequence
-from typing import Any
+from itertools import accumulate
 
-from sqlalchemy import Connection, bindparam, select
+from sqlalchemy import Connection
 from typing_extensions import override
 
 from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_error
@@ -11,14 +11,20 @@ from tocsin.domain.dependencies.reports import audit_report
 from tocsin.domain.dependencies.waits import run_after
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.repeats import find_covering_run
-from tocsin.domain.schedule.kinds import OnDemand
-from tocsin.store.port.dependencies import DependencyChanges, DependencyStore
+from tocsin.store.port.dependencies import DependencyChanges, DependencyStore, FollowerCursor
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import engine_transaction, read_transaction
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
+from tocsin.store.sql.dependencies.followers import (
+    MAX_FOLLOW_COST,
+    list_follower_rows,
+    list_started_ids,
+    measure_follow,
+    trace_success,
+)
 from tocsin.store.sql.dependencies.parent_links import (
     ParentLinks,
     count_generations_below,
@@ -32,33 +38,23 @@ from tocsin.store.sql.dependencies.parent_waits import (
     find_due_waits_of_jobs,
     list_due_waits,
 )
-from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.dependencies.work import (
     has_children,
     lock_dependencies,
 )
+from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
-from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.views import load_job_views
 from tocsin.store.sql.periods.reader import read_periods_in
 
 WAITS_PER_TRANSACTION = 500
 
 EDITS_PER_TRANSACTION = 100
-"""Children that follow an edit in its own transaction, and then in each later one."""
-
-_FOLLOWERS: Any = (
-    select(jobs.c.id)
-    .join_from(job_parents, jobs, jobs.c.id == job_parents.c.job_id)
-    .where(
-        job_parents.c.parent_id == bindparam("of"),
-        job_parents.c.position == 0,
-        jobs.c.kind == OnDemand.name,
-        jobs.c.status.in_([JobStatus.ACTIVE.value, JobStatus.PAUSED.value]),
-    )
-)
+"""Children that follow an edit in its own transaction, and then in each later one. They are fewer
+if they or their parents are large."""
 
 
 class SqlDependencies(SqlJobs, DependencyStore):
@@ -68,7 +64,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
     @read_transaction
     def list_children(self, conn: Connection, parent_id: str, *, limit: int) -> Sequence[Job]:
         ids = list_child_ids(conn, parent_id, limit)
-        found = ParentLinks(conn, self._statements, self._cache).load_jobs(ids)
+        found = load_outlines(conn, self._cache, ids)
         return [found[one] for one in ids if one in found]
 
     @override
@@ -79,10 +75,22 @@ class SqlDependencies(SqlJobs, DependencyStore):
     @override
     @read_transaction
     def list_followers(
-        self, conn: Connection, parent: Job | Monitor, *, unscheduled: bool = False
-    ) -> Sequence[Follower]:
-        links = ParentLinks(conn, self._statements, self._cache)
-        return links.load_followers(parent.id, unscheduled=unscheduled)
+        self,
+        conn: Connection,
+        origin: Job | Monitor,
+        cursor: FollowerCursor,
+        *,
+        unscheduled: bool = False,
+    ) -> tuple[Sequence[Follower], FollowerCursor | None]:
+        is_direct = cursor.parent_id == origin.id
+        rows, rest = list_follower_rows(conn, cursor, is_direct=is_direct, unscheduled=unscheduled)
+        found = load_jobs_by_id(conn, self._statements, self._cache, (row.id for row in rows))
+        followers = [
+            Follower(found[row.id], row.position, row.has_children)
+            for row in rows
+            if row.id in found
+        ]
+        return [follower for follower in followers if is_direct or follower.inherits], rest
 
     @override
     @engine_transaction
@@ -93,7 +101,12 @@ class SqlDependencies(SqlJobs, DependencyStore):
             work = tx.dependency_work(now)
             work.due += due
             work.stale += stale
-        return len(due) == WAITS_PER_TRANSACTION or len(stale) == EDITS_PER_TRANSACTION
+        costs = accumulate(measure_follow(tx.conn, job_id) for job_id in stale)
+        return (
+            len(due) == WAITS_PER_TRANSACTION
+            or len(stale) == EDITS_PER_TRANSACTION
+            or any(cost >= MAX_FOLLOW_COST for cost in costs)
+        )
 
     def _finish_dependency_work(self, tx: Transaction, work: DependencyWork) -> DependencyChanges:
         """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
@@ -136,9 +149,14 @@ class SqlDependencies(SqlJobs, DependencyStore):
         followed: set[str] = set()
         seen: set[str] = set()
         children = list(dict.fromkeys(work.stale))
+        room = MAX_FOLLOW_COST
         while len(followed) < EDITS_PER_TRANSACTION:
+            if children and room <= 0:
+                changes.more = True
+                break
             if children:
-                if self._follow(tx, links, job_id := children.pop(), work.now, changes):
+                room -= measure_follow(tx.conn, job_id := children.pop())
+                if self._follow(tx, links, job_id, work.now, changes):
                     followed.add(job_id)
             elif parent_id := min(work.edited.keys() - seen, default=None):
                 seen.add(parent_id)
@@ -156,7 +174,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         changes: DependencyChanges,
     ) -> bool:
         """Update a job from its parents; return ``False`` if somebody else changed it first."""
-        job = links.load_jobs([job_id]).get(job_id)
+        job = load_jobs_by_id(tx.conn, self._statements, self._cache, [job_id]).get(job_id)
         parents = [one.subject for one in links.load([job_id]).get(job_id, ())]
         if job is None or len(parents) != len(job.spec.after) or not parents:
             return True
@@ -186,9 +204,7 @@ def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) 
     runs, reported = [], {}
     for parent_id, key, origin, monitor in work.inherited:
         if parent_id not in followers:
-            followers[parent_id] = links.load_jobs(
-                conn.scalars(_FOLLOWERS, {"of": parent_id}).all()
-            )
+            followers[parent_id] = links.load_jobs(list_started_ids(conn, parent_id))
         for job in followers[parent_id].values():
             # A user may have run it for that time already.
             if not key.trigger_id and find_covering_run(
@@ -213,5 +229,5 @@ def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) 
             if run_id not in existed
         }
         for (_, key), monitor in started.items():
-            chain = links.load_followers(monitor.id, unscheduled=True)
+            chain = list(trace_success(conn, monitor.id))
             write_audit(conn, tx.statements, audit_report(monitor, key, chain, now))

@@ -12,17 +12,13 @@ from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.outlines import decoded_size, parse_outline
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
 
 MAX_CACHED_SIZE = 16_384
 """A definition that is larger, by ``decoded_size``, is decoded each time it is needed."""
-
-
-def decoded_size(definition: str) -> int:
-    """Return roughly how much memory a definition's JSON takes once it is decoded."""
-    return len(definition) + 64 * (definition.count("[") + definition.count("{"))
 
 
 def row_size(row: Row) -> int:
@@ -102,12 +98,18 @@ class JobCache:
             else job_with_status(job, row[3])
         )
 
-    def decode_rows(self, rows: Iterable[Row]) -> dict[str, Job]:
-        """Decode ``READ_JOB_COLUMNS`` rows in order, logging and skipping unreadable rows."""
+    def decode_rows(self, rows: Iterable[Row], *, outlines: bool = False) -> dict[str, Job]:
+        """Decode ``READ_JOB_COLUMNS`` rows in order, logging and skipping unreadable rows.
+
+        With ``outlines``, that is all that a large definition gives.
+        """
         found = {}
         for row in rows:
             try:
-                found[str(row[0])] = self.decode_row(row)
+                if outlines and row_size(row) > MAX_CACHED_SIZE:
+                    found[str(row[0])] = job_from_row(row, parse_outline)
+                else:
+                    found[str(row[0])] = self.decode_row(row)
             except StoreCorrupt as error:
                 log.error("job.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
         return found

@@ -80,10 +80,12 @@ from tocsin.store.sql.jobs.bookkeeping import (
     reject_taken_names,
     update_required_capability,
 )
-from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE, decoded_size
+from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
+from tocsin.store.sql.jobs.outlines import decoded_size
 from tocsin.store.sql.jobs.staged_batches import OlderNodeStarted
+from tocsin.store.sql.jobs.streaming import find_outlines
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
 from tocsin.store.sql.large_writes import SqlLargeWrites
@@ -230,6 +232,13 @@ class SqlJobs(SqlLargeWrites, JobStore):
             rows = conn.execute(_BY_NAMES, {"namespace": namespace, "names": part})
             found.update((job.name, job) for job in self._cache.decode_rows(rows).values())
         return found
+
+    @override
+    @read_transaction
+    def find_outlines(
+        self, conn: Connection, namespace: str, refs: Sequence[str]
+    ) -> dict[str, Job]:
+        return find_outlines(conn, self._cache, namespace, refs)
 
     @override
     @read_transaction

@@ -1,7 +1,7 @@
 """The search for the users of a resource. SQL selects candidates, and their definitions decide."""
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
+from contextlib import closing, suppress
 from typing import Any
 
 from sqlalchemy import Connection, Select, exists, select, text
@@ -21,7 +21,8 @@ from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.common.rows import job_from_row, load_json, sanitize_text
 from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.executions.unfinished import READ_JOB, STATUS
+from tocsin.store.sql.executions.unfinished import STATUS
+from tocsin.store.sql.jobs.streaming import STREAM_JOBS, stream_job_rows
 from tocsin.store.sql.jobs.tables import (
     NOT_DELETED,
     USES_SECRET,
@@ -56,10 +57,12 @@ def load_users(
 
     # An expression, or the database may prefer the index of all names to that of secrets.
     order = jobs.c.name + "" if kind == SECRET else jobs.c.name
-    with conn.execute(select_job_candidates(conn, namespace, kind, name).order_by(order)) as rows:
+    candidates = select_job_candidates(conn, namespace, kind, name).order_by(order)
+    with closing(stream_job_rows(conn, candidates)) as rows:
         for row in rows:
             with suppress(StoreCorrupt, ValueError):  # The error is reported when the job is read.
-                add(JOB, row.name, job_references(job_from_row(row).spec))
+                job = job_from_row(row)
+                add(JOB, job.name, job_references(job.spec))
             if limit is not None and len(users) >= limit:
                 break
     if kind == DocumentKind.CHANNEL:
@@ -78,8 +81,8 @@ def load_users(
 def select_job_candidates(
     conn: Connection, namespace: str, kind: str, name: str | None
 ) -> Select[Any]:
-    """Select the jobs that may use a resource."""
-    query = select(*READ_JOB).where(jobs.c.namespace == sanitize_text(namespace), text(NOT_DELETED))
+    """Select the jobs that may use a resource, for ``stream_job_rows``."""
+    query = STREAM_JOBS.where(jobs.c.namespace == sanitize_text(namespace), text(NOT_DELETED))
     if kind == SECRET:  # These have an index.
         is_sqlite = conn.dialect.name == "sqlite"
         return query.where(text(USES_SECRET if is_sqlite else USES_SECRET_POSTGRES))

@@ -1,0 +1,51 @@
+"""Outlines: definitions without what only a call needs, for code that reads many jobs.
+
+A definition can take 5 MB once decoded. An outline must never be stored, shown or executed.
+"""
+
+from typing import Any
+
+import msgspec
+
+from tocsin.domain.calls.placeholders import SINCE_NAMES, find_templates
+from tocsin.store.sql.common.rows import dump_json, load_json
+
+MAX_FIELD_SIZE = 4_096
+"""The ``decoded_size`` of a target's field that is kept whole."""
+
+_SINCE = "{{ since }}"
+_FIELDS = msgspec.json.Decoder(dict[str, msgspec.Raw])
+
+
+def decoded_size(definition: str) -> int:
+    """Return roughly how much memory a definition's JSON takes once it is decoded."""
+    return len(definition) + 64 * (definition.count("[") + definition.count("{"))
+
+
+def parse_outline(definition: str) -> dict[str, Any]:
+    """Parse a stored definition without its metadata, and with its target's large fields cut."""
+    fields = _split(definition)
+    (kind, address), *others = _split(fields.pop("target")).items() or [("", "")]
+    target = {kind: load_json(address)} | {name: _parse_field(text) for name, text in others}
+    fields.pop("metadata", None)
+    return {name: load_json(text) for name, text in fields.items()} | {"target": target}
+
+
+def _split(text: str) -> dict[str, str]:
+    """Return the JSON of each field of an object, without decoding it."""
+    try:
+        return {name: str(raw, "utf-8") for name, raw in _FIELDS.decode(text).items()}
+    except (msgspec.DecodeError, ValueError):  # It rejects lone surrogates.
+        return {name: dump_json(value) for name, value in load_json(text).items()}
+
+
+def _parse_field(text: str) -> Any:
+    """Return a small value of the same type, which has ``{{ since }}`` if the whole one has."""
+    if len(text) <= MAX_FIELD_SIZE and decoded_size(text) <= MAX_FIELD_SIZE:
+        return load_json(text)
+    templates = find_templates(load_json(text)) if "since" in text else ()
+    has_since = any(name in SINCE_NAMES for template in templates for name in template.names)
+    since = [_SINCE] * has_since
+    if text.startswith('"'):
+        return "".join([load_json(text)[:MAX_FIELD_SIZE].partition("{{")[0], *since])
+    return dict.fromkeys(since, _SINCE) if text.startswith("{") else since
