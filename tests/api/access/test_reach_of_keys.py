@@ -174,6 +174,15 @@ async def test_no_route_names_a_hidden_parent(chains):
         assert f"/jobs/mine{path}" in named
     assert {"/jobs", "/export", "/incidents", f"/executions/{runs[-1]['id']}"} <= named
 
+    for parent in ("jobs/hidden-source", "monitors/hidden-feed"):
+        await api.ask("PATCH", f"{API}/{parent}", json={"name": "secret"})
+    assert "hidden-source" in (await api.client.get(f"{API}/incidents")).text
+    async for method, url, _ in list_requests(chains, reading=True, **about):
+        assert not re.search("hidden-(source|feed)", (await client.request(method, url)).text), url
+    assert "a parent, a parent and extract" in (await client.get(f"{API}/incidents")).text
+    for kind, name in (("jobs", "hidden-source"), ("monitors", "hidden-feed")):
+        await api.ask("PATCH", f"{API}/{kind}/secret", json={"name": name})
+
     file = {"resources": {"jobs": [{"name": "mine", **ETL, **LOG}]}}
     planned = await client.post(f"{API}/plan", json=file)
     assert ('"field":"after"' in planned.text, "hidden-" in planned.text) == (True, False)

@@ -4,8 +4,8 @@ Fields get the parent's id instead, which a definition may send back to keep tha
 """
 
 import re
-from collections.abc import Callable, Collection, Mapping
-from typing import Any, Protocol, TypeAlias, TypeVar, cast
+from collections.abc import Collection, Mapping
+from typing import Any, Protocol, TypeVar, cast
 
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
 from tocsin.domain.jobs.model import Job
@@ -18,22 +18,40 @@ T = TypeVar("T")
 
 HIDDEN = "a hidden parent"
 
-_FindId: TypeAlias = Callable[[str, str], str | None]
-"""Takes a parent's kind and its name or id, and returns its id if it is hidden."""
+FORMER = "a parent"
+"""Replaces a stored name that nothing has now. It may have been that of a hidden parent."""
 
 _USER_DATA = frozenset({"metadata", "params", "target", "attempts"})
 _TEXTS = frozenset({"advice", "cause", "error"})
 
-# The sentences that use ``name_parents``. Alerts and backfills store them as text.
+# The sentences that use ``name_parents``. Alerts, backfills and waiting runs store former names.
 _PARENT = r"(the monitor )?([a-z0-9][a-z0-9._-]{0,100})"
-_NAMED_PARENT = re.compile(rf"(?<!\S){_PARENT}")
-_PARENT_LIST = re.compile(
-    rf"(?:(?<=waiting for )|(?<=waits for )|(?<=[Ii]t needs )){_PARENT}(?:(?:, | and ){_PARENT})*"
-)
+_PARENTS = rf"(?!its (?:parents|turn)\b){_PARENT}(?:(?:, | and ){_PARENT})*"
+_NAMED_PARENT = re.compile(rf"(?:^|(?<=, )|(?<= and )){_PARENT}")
+_NEEDED = re.compile(rf"(?<=[Ii]t needs ){_PARENTS}(?= first\.| to do that period first|$)")
+_AWAITED = re.compile(rf"(?:(?<=waiting for )|(?<=waits for )){_PARENTS}")
+"""Only in texts about a wait for parents: other errors wait for a pool, a worker or a reply."""
 _FIRST_PARENT = re.compile(r"\A(After|Standby for) [^:]+")
 
 
 class _Store(JobStore, MonitorDefinitionStore, Protocol): ...
+
+
+class _Parents:
+    """What a caller may know of the parents that a document names, by kind and name or id."""
+
+    def __init__(self) -> None:
+        self.asked: dict[str, set[str]] = {JOB: set(), MONITOR: set()}
+        self.visible: set[tuple[str, str]] = set()
+        self.hidden_ids: dict[tuple[str, str], str] = {}
+
+    def find_hidden_id(self, kind: str, ref: str) -> str | None:
+        self.asked[kind].add(ref)
+        return self.hidden_ids.get((kind, ref))
+
+    def is_visible(self, kind: str, ref: str) -> bool:
+        self.asked[kind].add(ref)
+        return (kind, ref) in self.visible
 
 
 class HiddenParents(ScopedService):
@@ -46,17 +64,17 @@ class HiddenParents(ScopedService):
         """Return JSON data without the names of hidden parents; ``document`` is not changed."""
         if self._scope.sees_all_jobs:
             return document
-        named: dict[str, set[str]] = {JOB: set(), MONITOR: set()}
-        _conceal(document, lambda kind, ref: named[kind].add(ref))
-        hidden = {
-            (kind, ref): parent.id
-            for kind, refs in named.items()
-            for ref, parent in (await self._find(kind, refs)).items()
-            if not self._scope.grant.allows_tags(parent.spec.tags)
-        }
-        if not hidden:
+        parents = _Parents()
+        _conceal(document, parents)  # This collects the names.
+        for kind, refs in parents.asked.items():
+            for ref, parent in (await self._find(kind, refs)).items():
+                if self._scope.grant.allows_tags(parent.spec.tags):
+                    parents.visible.add((kind, ref))
+                else:
+                    parents.hidden_ids[kind, ref] = parent.id
+        if sum(map(len, parents.asked.values())) == len(parents.visible):
             return document
-        return cast("T", _conceal(document, lambda kind, ref: hidden.get((kind, ref))))
+        return cast("T", _conceal(document, parents))
 
     async def _find(self, kind: str, refs: Collection[str]) -> Mapping[str, Job | Monitor]:
         namespace = self._scope.namespace
@@ -66,14 +84,17 @@ class HiddenParents(ScopedService):
         return await self._store.find_outlines(namespace, sorted(refs)) if refs else {}
 
 
-def _conceal(value: Any, find_id: _FindId) -> Any:
+def _conceal(value: Any, parents: _Parents) -> Any:
     if isinstance(value, list | tuple):
-        return [_conceal(item, find_id) for item in value]
+        return [_conceal(item, parents) for item in value]
     if not isinstance(value, dict):
         return value
-    record = {name: _conceal_field(name, field, find_id) for name, field in value.items()}
+    record = {name: _conceal_field(name, field, parents) for name, field in value.items()}
     if "nominal_time" in record:  # A period. Other descriptions are the user's own.
-        record["description"] = _conceal_text(record["description"], find_id)
+        text = _conceal_text(value["description"], _NEEDED, parents)
+        record["description"] = _conceal_text(text, _AWAITED, parents)
+    elif record.get("caused_by") and record["kind"] == JOB and record["error"]:  # In an incident.
+        record["error"] = _conceal_text(value["error"], _AWAITED, parents)
     elif INHERITED_SCHEDULE in record and record["after"][0] != value["after"][0]:
         schedule = record["schedule"]
         if "description" in schedule:
@@ -81,31 +102,39 @@ def _conceal(value: Any, find_id: _FindId) -> Any:
     return record
 
 
-def _conceal_field(name: str, value: Any, find_id: _FindId) -> Any:
+def _conceal_field(name: str, value: Any, parents: _Parents) -> Any:
     if name in _USER_DATA:
         return value
     if name in _TEXTS and isinstance(value, str):
-        return _conceal_text(value, find_id)
+        return _conceal_text(value, _NEEDED, parents)
     if name in {"after", "parents"} and isinstance(value, list | tuple):
-        return [_conceal_parent(parent, find_id) for parent in value]
-    return _conceal(value, find_id)
+        return [_conceal_parent(parent, parents) for parent in value]
+    return _conceal(value, parents)
 
 
-def _conceal_parent(parent: str | Mapping[str, Any], find_id: _FindId) -> object:
+def _conceal_parent(parent: str | Mapping[str, Any], parents: _Parents) -> object:
     if isinstance(parent, str):
-        return find_id(JOB, parent) or parent
+        return parents.find_hidden_id(JOB, parent) or parent
     if MONITOR in parent:
-        return {**parent, MONITOR: find_id(MONITOR, parent[MONITOR]) or parent[MONITOR]}
-    ref = parent["id"] or parent["name"]  # An execution keeps the name that its parent had.
-    return {**parent, "name": find_id(parent["kind"], ref) or parent["name"]}
+        return {
+            **parent,
+            MONITOR: parents.find_hidden_id(MONITOR, parent[MONITOR]) or parent[MONITOR],
+        }
+    kind, parent_id, name = parent["kind"], parent["id"], parent["name"]
+    if parents.is_visible(kind, parent_id or name):  # An execution keeps the name that it had.
+        return parent
+    return {**parent, "name": parent_id or parents.find_hidden_id(kind, name) or FORMER}
 
 
-def _conceal_text(text: str, find_id: _FindId) -> str:
+def _conceal_text(text: str, sentence: re.Pattern[str], parents: _Parents) -> str:
+    """Keep only the names that the caller can see today, so that no former name gets through."""
+
     def conceal(match: re.Match[str]) -> str:
         kind, name = MONITOR if match[1] else JOB, match[2]
-        if find_id(kind, name):
-            return HIDDEN
-        ends_sentence = name.endswith(".") and find_id(kind, name[:-1])
-        return f"{HIDDEN}." if ends_sentence else match[0]
+        names = name, name.removesuffix(".")  # It may end the sentence.
+        if any(parents.is_visible(kind, ref) for ref in names):
+            return match[0]
+        is_hidden = any(parents.find_hidden_id(kind, ref) for ref in names)
+        return (HIDDEN if is_hidden else FORMER) + "." * name.endswith(".")
 
-    return _PARENT_LIST.sub(lambda names: _NAMED_PARENT.sub(conceal, names[0]), text)
+    return sentence.sub(lambda names: _NAMED_PARENT.sub(conceal, names[0]), text)
