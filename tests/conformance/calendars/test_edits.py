@@ -9,6 +9,7 @@ from tests.api.harness import JOBS, serving
 from tests.support.scale import sampled
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.deadlines import check_deadlines
+from tocsin.store.sql.calendars import edits
 
 BERLIN = ZoneInfo("Europe/Berlin")
 CALENDAR = "/api/v1/calendars/office"
@@ -215,22 +216,91 @@ async def test_a_schedule_is_not_stored_with_outdated_days(
     assert (await api.client.put(f"/api/v1/{resource}", json=body)).is_success
 
 
+async def close_interrupted(api, monkeypatch, *days, at=None):
+    """Edit the calendar, which reaches only the user that is due first."""
+
+    def fail(*_, **__):
+        raise StoreUnavailable("the database is gone")
+
+    with monkeypatch.context() as patch:
+        patch.setattr("tocsin.store.sql.calendars.outdated_users.MAX_WRITE_COST", 1)
+        patch.setattr(type(api.store), "_finish_calendar", fail)
+        await close(api, *days, at=at)
+
+
+async def test_a_run_on_a_reopened_day_is_not_lost_if_the_edit_is_finished_after_it(
+    api, monkeypatch
+):
+    await close(api, "02-25")
+    await api.create(name="first", schedule=PAYDAY | {"cron": "0 7 1 * *"})
+    await api.create(name="pay", schedule=PAYDAY)
+    await close_interrupted(api, monkeypatch, at="02-25 06:00")
+    api.clock.now = instant("02-25 08:00")
+    await api.store.finish_large_writes(api.clock.now)
+    assert await run(api, "02-25 08:00") == ["02-25 07:00"]
+    assert await next_run(api) == "03-25 07:00"
+
+
+async def test_a_run_on_its_old_day_is_not_repeated_if_the_edit_is_finished_after_it(
+    api, monkeypatch
+):
+    await api.create(name="first", schedule=PAYDAY | {"cron": "0 7 22 * *"})
+    await api.create(name="pay", schedule=PAYDAY | {"when_closed": "next"})
+    await close_interrupted(api, monkeypatch, "02-22", "02-25")
+    assert await run(api, "02-25 07:00") == ["02-25 07:00"]
+    await api.store.finish_large_writes(instant("02-25 08:00"))
+    assert await run(api, "02-26 07:00") == []
+
+
+async def test_a_child_that_has_the_new_days_before_its_parent_blocks_nothing(api, monkeypatch):
+    await api.create(name="pay", schedule=PAYDAY)
+    await api.create(name="child", schedule=None, after=["pay"])
+    await api.ask("POST", f"{JOBS}/pay/pause")
+    await close_interrupted(api, monkeypatch, "02-25")
+    await api.ask("POST", f"{JOBS}/child/pause")
+    await api.store.check_dependencies(now=api.clock.now)
+    await api.store.finish_large_writes(api.clock.now)
+    await api.store.check_dependencies(now=api.clock.now)
+    assert (await api.store.pending_work(api.clock.now, key="")).dependencies_at is None
+
+
+@pytest.mark.parametrize("gains_user", [False, True])
+async def test_a_deletion_searches_outside_its_transaction_and_misses_no_new_user(
+    api, monkeypatch, gains_user
+):
+    read, search, searches = api.store._db.read, edits.require_unused_calendar, []
+
+    async def create_after_search(work):
+        count = len(searches)
+        found = await read(work)
+        if len(searches) > count:
+            monkeypatch.undo()
+            searches.clear()
+            if gains_user:
+                await api.create(name="pay", schedule=PAYDAY)
+        return found
+
+    monkeypatch.setattr(
+        edits, "require_unused_calendar", lambda *key: searches.append(search(*key))
+    )
+    monkeypatch.setattr(api.store._db, "read", create_after_search)
+    await api.ask("DELETE", CALENDAR, status=409 if gains_user else 204)
+    assert not searches
+
+
 @pytest.mark.parametrize("interrupted", [False, True])
 async def test_an_edit_reaches_many_users_in_turn_and_the_next_run_first(
     api, monkeypatch, interrupted
 ):
-    def fail(*_, **__):
-        raise StoreUnavailable("the database is gone")
-
     monkeypatch.setattr("tocsin.store.sql.calendars.outdated_users.MAX_WRITE_COST", 1)
     for name, day in (("late", 26), ("pay", 25)):
         await api.create(name=name, schedule=PAYDAY | {"cron": f"0 7 {day} * *"})
     child = {"name": "child", "after": ["late"], "target": {"url": "https://example.com/"}}
     await api.ask("POST", JOBS, status=201, json=child)
     await api.ask("PUT", MONITOR, status=201, json={"schedule": PAYDAY | {"cron": "0 7 26 * *"}})
-    with monkeypatch.context() as patch:
-        if interrupted:
-            patch.setattr(type(api.store), "_finish_calendar", fail)
+    if interrupted:
+        await close_interrupted(api, monkeypatch, "02-25", "02-26")
+    else:
         await close(api, "02-25", "02-26")
     assert await next_run(api) == "03-25 07:00"
     if interrupted:

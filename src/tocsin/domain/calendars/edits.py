@@ -13,6 +13,7 @@ from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.domain.schedule.pinned_runs import EditedSchedule, pin_due_runs
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 
 
 @lru_cache(maxsize=1_024)  # Many jobs share a schedule.
@@ -35,11 +36,22 @@ def _find_cutoff(schedule: Schedule, next_at: Millis | None, now: Millis) -> Mil
 
 
 def edit_job(
-    job: Job, fire_at: Millis | None, open_days: OpenDays, now: Millis
+    job: Job,
+    fire_at: Millis | None,
+    open_days: OpenDays,
+    now: Millis,
+    *,
+    edited_at: Millis | None = None,
 ) -> tuple[Job, Timer | None]:
-    """Return the next version of a job whose timer is at ``fire_at``, and its new timer."""
+    """Return the next version of a job whose timer is at ``fire_at``, and its new timer.
+
+    A job that gets the days after ``edited_at`` is still owed the runs that they have added since,
+    unless it has had a later run or change.
+    """
     old = job.spec.schedule
     cutoff = _find_cutoff(old, fire_at, now)
+    if edited_at is not None and (since := max(edited_at, job.updated_at)) + 1 < cutoff:
+        cutoff = max(since, newest_at_or_before(old, cutoff - 1) or 0) + 1
     schedule, overdue = edit_schedule(old, open_days, cutoff)
     first = overdue or schedule.next_after(cutoff - 1)
     skipped = job.skipped_fire_at

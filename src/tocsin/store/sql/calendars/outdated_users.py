@@ -14,6 +14,7 @@ from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.store.port.documents import Document
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost
 from tocsin.store.sql.common.metadata_keys import get_metadata, list_metadata, swap_metadata
@@ -72,9 +73,16 @@ def _read_users(
                 yield OutdatedUser(due, monitor.id, is_job=False, cost=2 * USER_COST)
 
 
-def mark_edited(conn: Connection, namespace: str, calendar: str, version: int) -> None:
-    """Record that a version of a calendar has new days."""
-    swap_metadata(conn, f"{_PREFIX}{namespace}/{calendar}", str(version))
+def mark_edited(conn: Connection, calendar: Document) -> None:
+    """Record that a version of a calendar has new days, and since when."""
+    key = f"{_PREFIX}{calendar.namespace}/{calendar.name}"
+    swap_metadata(conn, key, f"{calendar.version} {calendar.updated_at}")
+
+
+def load_edit_time(conn: Connection, namespace: str, calendar: str) -> Millis | None:
+    """Return when a calendar that may have outdated users got its days."""
+    mark = load_mark(conn, namespace, calendar)
+    return None if mark is None else int(mark.split()[-1])
 
 
 def load_mark(conn: Connection, namespace: str, calendar: str) -> str | None:

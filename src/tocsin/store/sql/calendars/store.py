@@ -19,7 +19,7 @@ from tocsin.domain.schedule.open_days import OpenDays, decode_open_days
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.alerts.signals import request_subject_review
-from tocsin.store.sql.calendars.outdated_users import OutdatedUser, is_outdated
+from tocsin.store.sql.calendars.outdated_users import OutdatedUser, is_outdated, load_edit_time
 from tocsin.store.sql.calendars.stale_copies import load_open_days
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import dump_json, job_from_row, timer_row
@@ -104,6 +104,7 @@ def _update_jobs(
     candidates = select(*READ_JOB).where(text(NOT_DELETED))
     before: list[counters.CountedJob] = []
     after: list[counters.CountedJob] = []
+    edited_at = load_edit_time(conn, namespace, name)
     edited: list[str] = []
     ended: list[Execution] = []
     for ids in sorted_chunks(job_ids):
@@ -118,7 +119,7 @@ def _update_jobs(
         unfinished = set(conn.scalars(live.distinct()))
         rows, new_timers = [], []
         for old in _load_jobs(conn, candidates.where(jobs.c.id.in_(ids)), name, days):
-            job, timer = edit_job(old, fires.get(old.id), days, now)
+            job, timer = edit_job(old, fires.get(old.id), days, now, edited_at=edited_at)
             edited.append(job.id)
             if job.id in unfinished:
                 ended += revise_waiting_executions(

@@ -9,6 +9,7 @@ from typing_extensions import override
 from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_error
 from tocsin.domain.dependencies.reports import audit_report
 from tocsin.domain.dependencies.waits import run_after
+from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
@@ -173,7 +174,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         now: Millis,
         changes: DependencyChanges,
     ) -> bool:
-        """Update a job from its parents; return ``False`` if somebody else changed it first."""
+        """Update a job from its parents; return ``False`` if that has to be tried again."""
         job = load_jobs_by_id(tx.conn, self._statements, self._cache, [job_id]).get(job_id)
         parents = [one.subject for one in links.load([job_id]).get(job_id, ())]
         if job is None or len(parents) != len(job.spec.after) or not parents:
@@ -182,16 +183,19 @@ class SqlDependencies(SqlJobs, DependencyStore):
         last = last_planned_fire(tx.conn, job_id, until=now + MINUTE)
         if (change := plan_follow(view, parents, now=now, last_planned=last)) is None:
             return True
-        ended = self._change_job(
-            tx,
-            change.job,
-            if_version=job.version,
-            if_fire_at=view.next_fire_at,
-            timer=change.timer,
-            limits=NO_STORAGE_LIMITS,
-            closing=change.closing,
-            now=now,
-        )
+        try:
+            ended = self._change_job(
+                tx,
+                change.job,
+                if_version=job.version,
+                if_fire_at=view.next_fire_at,
+                timer=change.timer,
+                limits=NO_STORAGE_LIMITS,
+                closing=change.closing,
+                now=now,
+            )
+        except Conflict:  # The parent has yet to get its calendar's new days. Nothing is written.
+            return False
         if ended is not None:
             changes.jobs.append(change)
             changes.executions += ended
