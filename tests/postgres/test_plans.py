@@ -364,6 +364,19 @@ def test_a_timeline_reads_only_the_actions_on_its_subjects(plans: Plans) -> None
     uses(without_full_reads(found), "audit_subject_id", "audit_subject_name")
 
 
+def test_jobs_are_found_by_name_and_id_in_a_namespace_that_the_statistics_lack(
+    plans: Plans,
+) -> None:
+    def work(conn: Connection) -> None:
+        store, refs = Within(conn, STATEMENTS), [OLD_JOB.id, *(f"new-{n}" for n in range(200))]
+        for find in (store.find_jobs, store.find_outlines, store.measure_jobs):
+            find("grown", refs)
+        store.get_job("grown", OLD_JOB.id, now=NOW)
+
+    found = [scan for scan in scans(plans.of(work, read=True)) if scan["Relation Name"] == "jobs"]
+    assert all("ROW(" in scan["Index Cond"] or "(id =" in scan["Index Cond"] for scan in found)
+
+
 def test_jobs_are_created_read_changed_and_triggered_by_key(plans: Plans) -> None:
     cache = JobCache(10)
     new = job("new", tags=("a", "b"))

@@ -10,8 +10,8 @@ API = "/api/v1"
 HOURLY = {"cron": "0 * * * *", "calendar": "office"}
 DAILY = HOURLY | {"cron": "0 3 * * *"}
 COUNT = 20
-LARGE = {"url": "https://example.com/", "body": [[]] * 4_000}
-DECODED = 4_000 * 64
+LARGE = {"url": "https://example.com/", "body": [[]] * 6_000}
+DECODED = 6_000 * 64
 """The bytes that one such body takes in memory."""
 
 

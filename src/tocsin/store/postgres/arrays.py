@@ -16,6 +16,8 @@ from sqlalchemy.sql.compiler import SQLCompiler
 
 from tocsin.store.sql.common.id_lists import InIdList
 from tocsin.store.sql.common.json_fields import JsonField
+from tocsin.store.sql.jobs.names import HasName
+from tocsin.store.sql.jobs.tables import NOT_DELETED
 
 JSON_LINES: Final = "string_to_array(%s::text, chr(10), 'null')"
 """SQL for an array of JSON texts, avoiding a literal's slow-to-parse escaped quotes."""
@@ -122,6 +124,18 @@ def _compile_json_field(element: JsonField, compiler: SQLCompiler, **options: An
         bare = rf"""regexp_replace({column}, $$"(?:[^"\\]|\\.)*"?$$, '', 'g')"""
         is_valid = f"length(replace({bare}, '{{', '')) = length(replace({bare}, '}}', ''))"
     return f"CASE WHEN {is_valid} THEN CAST({document} AS json) ->> {key} END"
+
+
+@compiles(HasName, "postgresql")
+def _compile_has_name(element: HasName, compiler: SQLCompiler, **options: Any) -> str:
+    namespace, names = (compiler.process(clause, **options) for clause in element.clauses)
+    # Only the index of names has this order. The subquery hides the namespace from the statistics.
+    return f"""jobs.id = ANY (ARRAY(
+        SELECT own.id FROM json_array_elements_text(CAST({names} AS json)) AS wanted, LATERAL (
+            SELECT id, namespace, name FROM jobs
+            WHERE (namespace, name) >= ((SELECT {namespace}), wanted) AND {NOT_DELETED}
+            ORDER BY namespace, name LIMIT 1) AS own
+        WHERE own.namespace || '' = {namespace} AND own.name = wanted))"""  # noqa: S608
 
 
 @compiles(InIdList, "postgresql")

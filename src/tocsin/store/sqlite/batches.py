@@ -23,6 +23,8 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from tocsin.store.sql.common.bulk_query import AnySelect, fetch_rows
 from tocsin.store.sql.common.id_lists import InIdList
 from tocsin.store.sql.common.json_fields import JsonField
+from tocsin.store.sql.jobs.names import HasName
+from tocsin.store.sql.jobs.tables import NOT_DELETED
 
 SIZES: Final = (200, 100, 60, 40, 20)
 """Rows per statement; any remainder takes one more. Each prepared size costs memory."""
@@ -106,6 +108,13 @@ def _compile_in_id_list(element: InIdList, compiler: SQLCompiler, **options: Any
     column, ids = (compiler.process(one, **options) for one in element.clauses)
     # SQLite has no arrays.
     return f"{column} IN (SELECT value FROM json_each('[' || {ids} || ']'))"  # noqa: S608
+
+
+@compiles(HasName, "sqlite")
+def _compile_has_name(element: HasName, compiler: SQLCompiler, **options: Any) -> str:
+    namespace, names = (compiler.process(clause, **options) for clause in element.clauses)
+    listed = f"SELECT value FROM json_each({names})"  # noqa: S608
+    return f"jobs.namespace = {namespace} AND jobs.name IN ({listed}) AND {NOT_DELETED}"
 
 
 @fetch_rows.register

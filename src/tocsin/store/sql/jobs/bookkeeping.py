@@ -4,7 +4,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from collections.abc import Set as AbstractSet
 
-from sqlalchemy import Connection, bindparam, delete, select, text
+from sqlalchemy import Connection, bindparam, delete, select
 
 from tocsin.domain.errors import CapacityExceeded, FieldProblem, InvalidInput
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -23,15 +23,12 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.dependencies.work import note_new_jobs
-from tocsin.store.sql.jobs.tables import NOT_DELETED, job_capabilities, jobs
+from tocsin.store.sql.jobs.names import HAS_NAME
+from tocsin.store.sql.jobs.tables import job_capabilities, jobs
 from tocsin.store.sql.stats import counters
 
 _DELETE_CAPABILITY = delete(job_capabilities).filter_by(job_id=bindparam("job_id"))
-_NAMES = select(jobs.c.name).where(
-    jobs.c.namespace == bindparam("namespace"),
-    jobs.c.name.in_(bindparam("names", expanding=True)),
-    text(NOT_DELETED),
-)
+_NAMES = select(jobs.c.name).where(HAS_NAME)
 
 SIZE = JOB_COLUMNS.index("size")
 """The index of the definition size in a job row."""

@@ -49,6 +49,7 @@ from tocsin.store.sql.claims.clock_rewind import (
     reset_future_timestamps,
 )
 from tocsin.store.sql.common.base import read_method, read_transaction, write_transaction
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.idempotency_keys import (
     find_duplicate_request,
     find_request,
@@ -83,6 +84,7 @@ from tocsin.store.sql.jobs.bookkeeping import (
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
+from tocsin.store.sql.jobs.names import HAS_NAME, IN_NAMESPACE
 from tocsin.store.sql.jobs.outlines import decoded_size
 from tocsin.store.sql.jobs.staged_batches import OlderNodeStarted
 from tocsin.store.sql.jobs.streaming import find_outlines
@@ -94,24 +96,13 @@ from tocsin.store.sql.pools.entries import update_pool_membership
 from tocsin.store.sql.stats import counters
 
 # Prebuilt: building these statements takes longer than running them.
-_BY_ID = select(*READ_JOB).where(
-    jobs.c.namespace == bindparam("namespace"), jobs.c.id == bindparam("ref")
-)
+_BY_ID = select(*READ_JOB).where(IN_NAMESPACE, jobs.c.id == bindparam("ref"))
 _BY_NAME = select(*READ_JOB).where(
     jobs.c.namespace == bindparam("namespace"), jobs.c.name == bindparam("ref"), text(NOT_DELETED)
 )
-_BY_NAMES = select(*READ_JOB).where(
-    jobs.c.namespace == bindparam("namespace"),
-    jobs.c.name.in_(bindparam("names", expanding=True)),
-    text(NOT_DELETED),
-)
-_IN_NAMESPACE = jobs.c.namespace == bindparam("namespace")
-_SIZES_BY_NAME = select(jobs.c.name, jobs.c.size).where(
-    _IN_NAMESPACE, jobs.c.name.in_(bindparam("refs", expanding=True)), text(NOT_DELETED)
-)
-_SIZES_BY_ID = select(jobs.c.id, jobs.c.size).where(
-    _IN_NAMESPACE, jobs.c.id.in_(bindparam("refs", expanding=True))
-)
+_BY_NAMES = select(*READ_JOB).where(HAS_NAME)
+_SIZES_BY_NAME = select(jobs.c.name, jobs.c.size).where(HAS_NAME)
+_SIZES_BY_ID = select(jobs.c.id, jobs.c.size).where(IN_NAMESPACE, in_ids(jobs.c.id))
 _OLD = (
     select(jobs.c.name, jobs.c.version, jobs.c.status, jobs.c.kind, jobs.c.size, jobs.c.spec)
     .add_columns(*(jobs.c[name] for name in PAUSE_COLUMNS))
@@ -245,9 +236,11 @@ class SqlJobs(SqlLargeWrites, JobStore):
     def measure_jobs(self, conn: Connection, namespace: str, refs: Sequence[str]) -> dict[str, int]:
         sizes: dict[str, int] = {}
         for part in sorted_chunks(refs):
-            sizes.update(conn.execute(_SIZES_BY_NAME, {"namespace": namespace, "refs": part}).all())
+            sizes.update(
+                conn.execute(_SIZES_BY_NAME, {"namespace": namespace, "names": part}).all()
+            )
         for part in id_chunks(refs):
-            sizes.update(conn.execute(_SIZES_BY_ID, {"namespace": namespace, "refs": part}).all())
+            sizes.update(conn.execute(_SIZES_BY_ID, {"namespace": namespace, "ids": part}).all())
         return sizes
 
     @override

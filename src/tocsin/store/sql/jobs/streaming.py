@@ -3,7 +3,7 @@
 from collections.abc import Generator, Iterable, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Select, bindparam, case, select, text
+from sqlalchemy import Connection, Select, bindparam, case, select
 
 from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.id_lists import in_ids
@@ -11,7 +11,8 @@ from tocsin.store.sql.common.ids import id_chunks, sorted_chunks
 from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.executions.unfinished import READ_JOB
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
+from tocsin.store.sql.jobs.names import HAS_NAME
+from tocsin.store.sql.jobs.tables import jobs
 
 MAX_INLINE_SIZE = 4_096
 """A larger definition gets a query of its own, because PostgreSQL sends all rows at once."""
@@ -25,11 +26,7 @@ STREAM_JOBS: Select[Any] = select(
 
 _WHOLE = select(*READ_JOB).where(jobs.c.id == bindparam("key"))
 _BY_IDS = STREAM_JOBS.where(in_ids(jobs.c.id))
-_BY_NAMES = STREAM_JOBS.where(
-    jobs.c.namespace == bindparam("namespace"),
-    jobs.c.name.in_(bindparam("names", expanding=True)),
-    text(NOT_DELETED),
-)
+_BY_NAMES = STREAM_JOBS.where(HAS_NAME)
 
 
 def stream_job_rows(
