@@ -109,6 +109,7 @@ def phases(
             _request("no dates", "PUT", "/calendars/office", {}),
             _request("its jobs", "PUT", "/jobs:batch", {"jobs": users}),
             _request("for 10,000 jobs", "PUT", "/calendars/office", {"closed": ["2031-01-02"]}),
+            _request("in use", "DELETE", "/calendars/office"),
         ]
 
     def large_definitions() -> Sequence[Request]:
@@ -128,12 +129,50 @@ def phases(
             _request("500,000 names", "PUT", "/owners/a", {"owns": owns}),
         ]
 
+    def family(name: str, count: int, **fields: object) -> Sequence[Request]:
+        children = jobs(count, name, schedule=None, after=[name], **fields)
+        last = {**jobs(1_000, name)[0], "after": [job["name"] for job in children[:20]]}
+        size = 10_000 if not fields else 100
+        return [
+            _request(
+                "a parent", "PUT", f"/jobs/{name}", {"schedule": YEARLY, "target": {"url": url}}
+            ),
+            *(
+                _request(name, "PUT", "/jobs:batch", {"jobs": children[start : start + size]})
+                for start in range(0, len(children), size)
+            ),
+            _request("20 parents", "PUT", f"/jobs/{name}-last", last | {"name": f"{name}-last"}),
+            _request(name, "PATCH", f"/jobs/{name}", {"schedule": {"cron": "0 0 2 1 *"}}),
+            _request("20 parents", "PATCH", f"/jobs/{name}-last", {"description": "changed"}),
+            *(
+                _request(name, "GET", f"/jobs/{name}/{view}")
+                for view in ("dependencies", "periods:grid")
+            ),
+        ]
+
+    def large_children() -> Sequence[Request]:
+        target = {"url": url, "body": [[]] * 85_000}
+        return [
+            _request("a pool", "PUT", "/pools/large", {"concurrency": 1}),
+            *family("large", 300, target=target, pool="large"),
+            _request("large jobs", "PUT", "/pools/large", {"concurrency": 2}),
+        ]
+
+    def deletions() -> Sequence[Request]:
+        return [
+            _request("no dates", "PUT", "/calendars/unused", {}),
+            _request("in a large namespace", "DELETE", "/calendars/unused"),
+        ]
+
     yield "applies", applies
     yield "plans", plans
     yield "rehearsals and imports", rehearsals
     yield "batches", batches
     yield "calendar edits", calendar_edits
     yield "large definitions", large_definitions
+    yield "many children", lambda: family("wide", 30_000)
+    yield "large children", large_children
+    yield "deletions", deletions
     yield "every read", lambda: list(_reads(document))
     yield "every body", lambda: list(_full_bodies(document))
 
