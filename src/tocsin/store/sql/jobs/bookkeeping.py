@@ -90,11 +90,11 @@ def find_taken_names(conn: Connection, new: Sequence[NewJob]) -> set[tuple[str, 
     return {
         (namespace, name)
         for namespace, own in names.items()
-        for name in find_job_names(conn, namespace, own)
+        for name in _find_job_names(conn, namespace, own)
     }
 
 
-def find_job_names(conn: Connection, namespace: str, names: Iterable[str]) -> Iterator[str]:
+def _find_job_names(conn: Connection, namespace: str, names: Iterable[str]) -> Iterator[str]:
     """Yield those of the names that a namespace's jobs have."""
     for part in sorted_chunks(names):
         yield from conn.scalars(_NAMES, {"namespace": namespace, "names": part}).all()

@@ -10,7 +10,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from graphlib import CycleError, TopologicalSorter
 
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection, bindparam, func, select
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import SubjectKind
@@ -42,10 +42,11 @@ from tocsin.store.sql.jobs.batch_lock import (
 )
 from tocsin.store.sql.jobs.bookkeeping import (
     capacity_error,
-    find_job_names,
     insert_related_rows,
     reject_taken_names,
 )
+from tocsin.store.sql.jobs.names import HAS_NAME
+from tocsin.store.sql.jobs.tables import jobs as job_table
 from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.stats import counters
 
@@ -55,6 +56,14 @@ SECTION_COST = MAX_WRITE_COST // 2
 RESERVED = 1_500
 """The bytes that are staged for each job's other rows and index entries, so that a disk without
 room for them refuses the batch before its commit."""
+
+_PARENTS = {
+    SubjectKind.JOB: select(job_table.c.name).select_from(job_table).where(HAS_NAME),
+    SubjectKind.MONITOR: select(monitors.c.name).where(
+        monitors.c.namespace == bindparam("namespace"),
+        monitors.c.name.in_(bindparam("names", expanding=True)),
+    ),
+}
 
 
 class OlderNodeStarted(Exception):
@@ -75,7 +84,12 @@ class StagedBatch:
         self.size = self._changes[counters.BYTES]
         own = {(SubjectKind.JOB, new.job.name) for new in jobs}
         named = {(entry.kind, entry.name) for new in jobs for entry in new.job.spec.after}
-        self._stored_parents = named - own
+        stored = named - own
+        self._stored_parents = [
+            (kind, names)
+            for kind in _PARENTS
+            for names in sorted_chunks((name for of, name in stored if of is kind), 5_000)
+        ]
 
     def encode_sections(self) -> Iterator[list[str]]:
         """Yield each section's parts. It has two lines for a job; the second is its definition."""
@@ -115,16 +129,14 @@ class StagedBatch:
         return None
 
     def _require_parents(self, conn: Connection) -> None:
-        job_names = [name for kind, name in self._stored_parents if kind is SubjectKind.JOB]
-        monitor_names = (name for kind, name in self._stored_parents if kind is not SubjectKind.JOB)
-        found = {
-            (SubjectKind.JOB, name) for name in find_job_names(conn, self.namespace, job_names)
-        }
-        for names in sorted_chunks(monitor_names):
-            query = select(monitors.c.name).filter_by(namespace=self.namespace)
-            query = query.where(monitors.c.name.in_(names))
-            found.update((SubjectKind.MONITOR, name) for name in conn.scalars(query))
-        if missing := self._stored_parents - found:
+        missing: set[tuple[SubjectKind, str]] = set()
+        for kind, names in self._stored_parents:
+            # There may be 20 for each job, and counting is much faster than fetching them.
+            query, values = _PARENTS[kind], {"namespace": self.namespace, "names": names}
+            if conn.scalar(query.with_only_columns(func.count()), values) != len(names):
+                found = set(conn.scalars(query, values))
+                missing.update((kind, name) for name in names if name not in found)
+        if missing:
             for new in self._jobs:
                 for position, entry in enumerate(new.job.spec.after):
                     if (entry.kind, entry.name) in missing:
