@@ -33,7 +33,7 @@ from tocsin.domain.claims.misfire_and_overlap import build_timer, plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Reason, State, close_execution
 from tocsin.domain.jobs.model import JobStatus, Overlap
-from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
+from tocsin.store.port import ClaimScope, ExecutionQuery, JobQuery, JobSort
 from tocsin.store.postgres import database
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements, raw_connection
@@ -232,6 +232,17 @@ def test_a_claim_that_is_planned_on_empty_tables_does_not_read_all_jobs(url: str
         plan = without_sorting(Plans(conn, analyzed=False).of(work))
     of_jobs = [each for each in scans(plan) if each["Relation Name"] == "jobs"]
     assert {each["Index Name"] for each in of_jobs} == {"jobs_pkey"}
+
+
+def test_a_claim_past_a_backlog_reads_the_indexes_from_its_bounds(plans: Plans) -> None:
+    now = NOW - 1_000_000
+    scope = ClaimScope(skipped_namespaces=frozenset({"busy"}), since=now, ahead_since=now)
+    request = claim_request(now, scope=scope)
+    plan = plans.of(lambda conn: Within(conn, STATEMENTS).claim(request, plan_fires))
+    uses(without_full_reads(plan), "timers_due", "exact_available_at_id_lane")
+    conditions = [scan.get("Index Cond", "") for scan in scans(plan)]
+    assert sum("due_at >= " in condition for condition in conditions) == 4
+    assert sum("available_at >= " in condition for condition in conditions) >= 4
 
 
 def test_what_late_timers_come_to_again_is_found_job_by_job(plans: Plans) -> None:

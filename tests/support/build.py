@@ -27,7 +27,15 @@ from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.schedule import At, Cron, Every, Schedule
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.domain.targets.log import LogTarget
-from tocsin.store.port import Claim, ClaimRequest, IdempotentRequest, NewJob, Node, StorageLimits
+from tocsin.store.port import (
+    Claim,
+    ClaimRequest,
+    ClaimScope,
+    IdempotentRequest,
+    NewJob,
+    Node,
+    StorageLimits,
+)
 
 __all__ = ["DAY", "HOUR", "MAX_FIRES_PER_PLAN", "MINUTE", "NOW", "SECOND"]
 
@@ -200,6 +208,8 @@ def claim_request(
     busy_lanes: frozenset[int] = frozenset(),
     busy_jobs: frozenset[str] = frozenset(),
     capabilities: frozenset[str] = frozenset(),
+    yielding: frozenset[str] = frozenset(),
+    scope: ClaimScope | None = None,
 ) -> ClaimRequest:
     """A claim by a node with plenty of room, one second ahead."""
     return ClaimRequest(
@@ -211,6 +221,8 @@ def claim_request(
         busy_lanes=busy_lanes,
         busy_jobs=busy_jobs,
         capabilities=capabilities,
+        yielding=yielding,
+        scope=scope,
     )
 
 

@@ -18,10 +18,12 @@ from tocsin.store.port.access import AccessStore, AuditQuery, AuditStore, KeyCou
 from tocsin.store.port.alerts import AlertStore, DeliveryStore, JobAlertStore
 from tocsin.store.port.backfills import BackfillReader, BackfillStore
 from tocsin.store.port.claims import (
+    OVERDUE_AFTER,
     CancelCheck,
     Claim,
     ClaimRequest,
     ClaimResult,
+    ClaimScope,
     ClaimStore,
     Planner,
     RecordResult,
@@ -67,6 +69,7 @@ from tocsin.store.port.secrets import SecretStore, StoredSecret
 from tocsin.store.port.sources import SourceStore
 
 __all__ = [
+    "OVERDUE_AFTER",
     "AccessStore",
     "AdmissionCheck",
     "AlertStore",
@@ -82,6 +85,7 @@ __all__ = [
     "Claim",
     "ClaimRequest",
     "ClaimResult",
+    "ClaimScope",
     "ClaimStore",
     "ComponentStore",
     "CreateOutcome",

@@ -40,6 +40,27 @@ def newest_work_quota(limit: int) -> int:
     return (limit + NEWEST_QUOTA_DIVISOR // 2) // NEWEST_QUOTA_DIVISOR
 
 
+OVERDUE_AFTER: Millis = 50
+"""Work that has waited for the node this long is part of a backlog."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClaimScope:
+    """The part of the due work that a request may take: no backlog of the skipped namespaces.
+
+    No index has the namespace, so the store reads all work within the bounds to find the rest.
+    It raises the bounds if they span more than about 200,000 runs.
+    """
+
+    skipped_namespaces: frozenset[str]
+    since: Millis
+    """The earliest due time of pending executions, and of the timers of exact jobs."""
+    ahead_since: Millis
+    """The earliest due time of the other timers."""
+    urgent: bool = False
+    """Whether the request runs before all queued writes."""
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClaimRequest:
     """A node's request for due executions: how many it can take, and which to skip."""
@@ -58,6 +79,14 @@ class ClaimRequest:
     """Up to 100 jobs with too many calls in progress, which the claim skips."""
     capabilities: frozenset[str] = frozenset()
     """Jobs with any other ``Target.required_capability`` are left for other nodes."""
+    yielding: frozenset[str] = frozenset()
+    """Namespaces that are behind. Of the work that the claim reads, theirs goes last."""
+    scope: ClaimScope | None = None
+
+    @property
+    def is_urgent(self) -> bool:
+        """Whether the request runs before all queued writes; exact work is already due."""
+        return not self.ahead_limit or (self.scope is not None and self.scope.urgent)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -84,6 +113,16 @@ class ClaimResult:
     """When a pool can next start a waiting execution, if time alone allows that."""
     pools_waiting: bool = False
     """Whether executions may be waiting for a pool; known only if ``exact_limit`` was positive."""
+    overdue: Sequence[tuple[Millis, Job]] = ()
+    """If ``more``: the due time and job of the work that was read and is overdue, oldest first.
+
+    It may have been claimed or not. Queued executions are excluded, as they wait for their job.
+    """
+    resume_at: Millis | None = None
+    """With a ``scope``: the earliest due time of the work that a limit left for the next request.
+
+    Queued executions and the queues of pools are excluded, as a scope has no bound for them.
+    """
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -104,8 +143,8 @@ class ClaimStore(Protocol):
 
         Work is claimed oldest first, except for ``newest_work_quota``. It must be due by
         ``ahead_until``, or by ``now`` if it is ``exact`` (not claimable in advance). ``busy_jobs``
-        and ``busy_lanes`` are skipped. A request with no ``ahead_limit`` runs before all queued
-        writes, because its work is already due.
+        and ``busy_lanes`` are skipped. With a ``scope``, only work within it is claimed, strictly
+        oldest first.
 
         For each due timer of an active job, ``plan`` receives the job, its counts of unfinished
         executions (zero if overlap is ``allow``), the already planned fire times if any may be

@@ -67,26 +67,32 @@ NODE_EXISTS = "SELECT 1 FROM nodes WHERE incarnation = %s FOR KEY SHARE"
 BEGIN_CLAIM = """
     SELECT (SELECT min(namespace) FROM pool_entries) IS NOT NULL
     FROM nodes WHERE incarnation = %s FOR KEY SHARE"""
+_NAMESPACE_OF_TIMER = "(SELECT namespace FROM jobs WHERE id = t.job_id)"
 
 
-def _claim_filter_sql(of: str, *, lanes: bool, jobs: bool) -> str:
+def _claim_filter_sql(of: str, *, lanes: bool, jobs: bool, namespaces: bool) -> str:
     """Build the SQL condition that excludes work that a node cannot take.
 
-    Bind parameters: busy lanes and busy jobs (if enabled), then the node's capabilities.
+    Bind parameters: busy lanes, busy jobs and namespaces (if enabled), then the capabilities.
     """
     sql = f"AND {of}.lane <> ALL (%s::smallint[]) " if lanes else ""
     sql += f"AND {of}.job_id <> ALL (%s::uuid[]) " if jobs else ""
+    if namespaces:
+        # A subquery, so that a skipped timer is not locked.
+        namespace = _NAMESPACE_OF_TIMER if of == "t" else f"{of}.namespace"
+        sql += f"AND {namespace} <> ALL (%s::text[]) "
     return f"""{sql} AND (
         SELECT c.capability = ANY (%s::text[]) FROM job_capabilities c
         WHERE c.job_id = {of}.job_id) IS NOT FALSE"""  # noqa: S608  # from constants
 
 
-def due_timers_sql(*, exact: bool, lanes: bool, jobs: bool, newest: bool) -> str:
+def due_timers_sql(*, exact: bool, lanes: bool, jobs: bool, namespaces: bool, newest: bool) -> str:
     """Build the query that locks and returns due timers.
 
-    Bind parameters: latest due time, those of ``_claim_filter_sql``, limit. With ``exact``, the job
-    rows are locked too, because overlap checks read the job's unfinished executions. The join is
-    lateral because a plain join, planned while there were few jobs, would scan all jobs.
+    Bind parameters: latest due time, earliest due time (with ``namespaces``), those of
+    ``_claim_filter_sql``, limit. With ``exact``, the job rows are locked too, because overlap
+    checks read the job's unfinished executions. The join is lateral because a plain join, planned
+    while there were few jobs, would scan all jobs.
     """
     order = "DESC" if newest else "ASC"
     return f"""
@@ -94,7 +100,8 @@ def due_timers_sql(*, exact: bool, lanes: bool, jobs: bool, newest: bool) -> str
         FROM (
             SELECT * FROM timers t
             WHERE t.exact = {exact} AND t.due_at <= %s
-                {_claim_filter_sql("t", lanes=lanes, jobs=jobs)}
+                {"AND t.due_at >= %s" if namespaces else ""}
+                {_claim_filter_sql("t", lanes=lanes, jobs=jobs, namespaces=namespaces)}
             ORDER BY t.due_at {order}, t.job_id {order} FOR UPDATE SKIP LOCKED) AS t
         CROSS JOIN LATERAL (
             SELECT version FROM jobs WHERE id = t.job_id AND status = 'active'
@@ -102,17 +109,20 @@ def due_timers_sql(*, exact: bool, lanes: bool, jobs: bool, newest: bool) -> str
         LIMIT %s"""  # noqa: S608  # from constants
 
 
-def due_executions_sql(*, exact: bool, lanes: bool, jobs: bool, newest: bool) -> str:
+def due_executions_sql(
+    *, exact: bool, lanes: bool, jobs: bool, namespaces: bool, newest: bool
+) -> str:
     """Build the query that locks and returns due pending executions.
 
-    Bind parameters: latest due time, those of ``_claim_filter_sql``, limit.
+    Bind parameters: those of ``due_timers_sql``.
     """
     order = "DESC" if newest else "ASC"
     return f"""
         SELECT {_E_COLUMNS}, (SELECT version FROM jobs WHERE id = e.job_id)
         FROM executions e
         WHERE {_add_table_alias(WAITING)} AND e.exact = {exact} AND e.available_at <= %s
-          {_claim_filter_sql("e", lanes=lanes, jobs=jobs)}
+          {"AND e.available_at >= %s" if namespaces else ""}
+          {_claim_filter_sql("e", lanes=lanes, jobs=jobs, namespaces=namespaces)}
         ORDER BY e.available_at {order}, e.id {order} LIMIT %s
         FOR UPDATE OF e SKIP LOCKED"""  # noqa: S608  # put together from constants
 
@@ -122,7 +132,7 @@ _NOTHING_RUNS = f"""NOT EXISTS (
             WHERE o.job_id = e.job_id AND o.{LIVE} AND NOT o.queued AND {PAST_PARENTS})"""  # noqa: S608
 
 
-def lock_queued_jobs_sql(*, lanes: bool, jobs: bool) -> str:
+def lock_queued_jobs_sql(*, lanes: bool, jobs: bool, namespaces: bool) -> str:
     """Build the query that locks the jobs whose next queued execution can start.
 
     Bind parameters: current time, those of ``_claim_filter_sql``, limit. The query skips from job
@@ -130,14 +140,15 @@ def lock_queued_jobs_sql(*, lanes: bool, jobs: bool) -> str:
     """
     return f"""
         WITH RECURSIVE e AS (
-            (SELECT job_id, id, available_at, lane FROM executions
+            (SELECT job_id, id, available_at, lane, namespace FROM executions
              WHERE {QUEUED} ORDER BY job_id, id LIMIT 1)
             UNION ALL
             SELECT head.* FROM e CROSS JOIN LATERAL (
-                SELECT job_id, id, available_at, lane FROM executions
+                SELECT job_id, id, available_at, lane, namespace FROM executions
                 WHERE {QUEUED} AND job_id > e.job_id ORDER BY job_id, id LIMIT 1) AS head)
         SELECT j.id FROM e JOIN jobs j ON j.id = e.job_id
-        WHERE e.available_at <= %s {_claim_filter_sql("e", lanes=lanes, jobs=jobs)}
+        WHERE e.available_at <= %s
+          {_claim_filter_sql("e", lanes=lanes, jobs=jobs, namespaces=namespaces)}
           AND {_NOTHING_RUNS}
         ORDER BY e.available_at, e.id LIMIT %s
         FOR UPDATE OF j SKIP LOCKED"""  # noqa: S608  # put together from constants

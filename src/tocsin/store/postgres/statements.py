@@ -168,9 +168,13 @@ class PostgresStatements(PostgresReportStatements):
         newest: bool = False,
     ) -> Sequence[DueTimer]:
         """Lock and return due timers of active jobs, oldest or ``newest`` first."""
-        excluded, flags = _exclusion_params(busy)
-        statement = due_timers_sql(exact=exact, **flags, newest=newest)
-        return raw_connection(conn).execute(statement, (until, *excluded, limit)).fetchall()
+        excluded = busy.lists(array_literal)
+        statement = due_timers_sql(exact=exact, **busy.flags, newest=newest)
+        return (
+            raw_connection(conn)
+            .execute(statement, (*busy.bounds(until), *excluded, limit))
+            .fetchall()
+        )
 
     def due_executions(
         self,
@@ -188,9 +192,9 @@ class PostgresStatements(PostgresReportStatements):
         the edit is acknowledged. Timers need no such check, because an edit deletes the timer.
         """
         driver = raw_connection(conn)
-        excluded, flags = _exclusion_params(busy)
-        statement = due_executions_sql(exact=exact, **flags, newest=newest)
-        found = driver.execute(statement, (until, *excluded, limit)).fetchall()
+        excluded = busy.lists(array_literal)
+        statement = due_executions_sql(exact=exact, **busy.flags, newest=newest)
+        found = driver.execute(statement, (*busy.bounds(until), *excluded, limit)).fetchall()
         job_ids = {row[1] for row in found if row[-1] is not None}
         if not job_ids:
             return found
@@ -206,8 +210,8 @@ class PostgresStatements(PostgresReportStatements):
     ) -> Sequence[Row]:
         """Return the oldest queued execution of each job that has none running."""
         driver = raw_connection(conn)
-        excluded, flags = _exclusion_params(busy)
-        statement = lock_queued_jobs_sql(**flags)
+        excluded = busy.lists(array_literal)
+        statement = lock_queued_jobs_sql(**busy.flags)
         found = driver.execute(statement, (now, *excluded, limit)).fetchall()
         if not found:
             return []
@@ -466,12 +470,3 @@ def _fetch_single_row(cursor: psycopg.Cursor[tuple[Any, ...]]) -> tuple[Any, ...
     row = cursor.fetchone()
     assert row is not None  # noqa: S101  # narrows the type
     return row
-
-
-def _exclusion_params(busy: ClaimExclusions) -> tuple[list[str], dict[str, bool]]:
-    """Return the bind parameters and keyword flags for the SQL that skips busy lanes and jobs."""
-    lists = [array_literal(sorted(busy.lanes))] if busy.lanes else []
-    if busy.jobs:
-        lists.append(array_literal(sorted(busy.jobs)))
-    lists.append(array_literal(sorted(busy.capabilities)))
-    return lists, {"lanes": bool(busy.lanes), "jobs": bool(busy.jobs)}

@@ -34,37 +34,40 @@ BEGIN_CLAIM = """
     SELECT (SELECT min(namespace) FROM pool_entries) IS NOT NULL FROM nodes WHERE incarnation = ?"""
 
 
-def _claim_filter_sql(of: str, *, lanes: bool, jobs: bool) -> str:
+def _claim_filter_sql(of: str, *, lanes: bool, jobs: bool, namespaces: bool) -> str:
     """Build the SQL condition that excludes work that a node cannot take.
 
-    Bind parameters: busy lanes and busy jobs (if enabled), then the node's capabilities.
+    Bind parameters: busy lanes, busy jobs and namespaces (if enabled), then the capabilities.
     """
     sql = f"AND {of}.lane NOT IN {_LIST} " if lanes else ""
     sql += f"AND {of}.job_id NOT IN {_LIST} " if jobs else ""
+    # A timer has no namespace, but is joined with its job.
+    sql += f"AND {'j' if of == 't' else of}.namespace NOT IN {_LIST} " if namespaces else ""
     return f"""{sql} AND (
         SELECT c.capability IN {_LIST} FROM job_capabilities c
         WHERE c.job_id = {of}.job_id) IS NOT FALSE"""  # noqa: S608  # from constants
 
 
-def due_timers_sql(*, lanes: bool, jobs: bool, newest: bool) -> str:
+def due_timers_sql(*, lanes: bool, jobs: bool, namespaces: bool, newest: bool) -> str:
     """Build the query for the due timers of active jobs.
 
-    Bind parameters: the ``exact`` column, latest due time, those of ``_claim_filter_sql``, limit.
+    Bind parameters: the ``exact`` column, latest due time, earliest due time (with ``namespaces``),
+    those of ``_claim_filter_sql``, limit.
     """
     order = "DESC" if newest else "ASC"
     return f"""
         SELECT t.job_id, t.fire_at, t.due_at, t.lane, j.version
         FROM timers t CROSS JOIN jobs j ON j.id = t.job_id
-        WHERE t.exact = ? AND t.due_at <= ? {_claim_filter_sql("t", lanes=lanes, jobs=jobs)}
+        WHERE t.exact = ? AND t.due_at <= ? {"AND t.due_at >= ?" if namespaces else ""}
+          {_claim_filter_sql("t", lanes=lanes, jobs=jobs, namespaces=namespaces)}
           AND j.status = 'active'
         ORDER BY t.due_at {order}, t.job_id {order} LIMIT ?"""  # noqa: S608  # put together from constants
 
 
-def due_executions_sql(*, lanes: bool, jobs: bool, newest: bool) -> str:
+def due_executions_sql(*, lanes: bool, jobs: bool, namespaces: bool, newest: bool) -> str:
     """Build the query for due pending executions.
 
-    Its parameters are: whether to find executions that are claimed only when due, the latest due
-    time, the parameters of ``_claim_filter_sql``, and the maximum number of rows.
+    Bind parameters: those of ``due_timers_sql``.
     """
     order = "DESC" if newest else "ASC"
     return f"""
@@ -72,11 +75,12 @@ def due_executions_sql(*, lanes: bool, jobs: bool, newest: bool) -> str:
         FROM executions e INDEXED BY executions_waiting
         LEFT JOIN jobs j ON j.id = e.job_id
         WHERE e.{WAITING.replace("queued", "e.queued")} AND e.exact = ? AND e.available_at <= ?
-          {_claim_filter_sql("e", lanes=lanes, jobs=jobs)}
+          {"AND e.available_at >= ?" if namespaces else ""}
+          {_claim_filter_sql("e", lanes=lanes, jobs=jobs, namespaces=namespaces)}
         ORDER BY e.available_at {order}, e.id {order} LIMIT ?"""  # noqa: S608  # from constants
 
 
-def due_queued_sql(*, lanes: bool, jobs: bool) -> str:
+def due_queued_sql(*, lanes: bool, jobs: bool, namespaces: bool) -> str:
     """Build the query for the first queued execution of each job that has none running.
 
     Bind parameters: current time, those of ``_claim_filter_sql``, limit. The query skips from job
@@ -100,7 +104,7 @@ def due_queued_sql(*, lanes: bool, jobs: bool) -> str:
           AND NOT EXISTS (
             SELECT 1 FROM executions o INDEXED BY executions_live
             WHERE o.job_id = waiting.job_id AND o.{LIVE} AND NOT o.queued AND {PAST_PARENTS})
-          {_claim_filter_sql("e", lanes=lanes, jobs=jobs)}
+          {_claim_filter_sql("e", lanes=lanes, jobs=jobs, namespaces=namespaces)}
         ORDER BY e.available_at, e.id LIMIT ?"""  # noqa: S608  # put together from constants
 
 

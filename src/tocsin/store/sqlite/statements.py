@@ -156,9 +156,9 @@ class SqliteStatements(SqliteReportStatements):
         newest: bool = False,
     ) -> Sequence[DueTimer]:
         """Return due timers of active jobs, oldest or ``newest`` first."""
-        excluded, flags = _exclusion_params(busy)
-        statement = due_timers_sql(**flags, newest=newest)
-        parameters = (exact, until, *excluded, limit)
+        excluded = busy.lists(_encode_json_array)
+        statement = due_timers_sql(**busy.flags, newest=newest)
+        parameters = (exact, *busy.bounds(until), *excluded, limit)
         return fetch_all(raw_connection(conn), statement, parameters, _DUE_TIMER)
 
     def due_executions(
@@ -172,17 +172,17 @@ class SqliteStatements(SqliteReportStatements):
         newest: bool = False,
     ) -> Sequence[Row]:
         """Return due, unqueued pending executions, oldest or ``newest`` first."""
-        excluded, flags = _exclusion_params(busy)
-        statement = due_executions_sql(**flags, newest=newest)
-        parameters = (exact, until, *excluded, limit)
+        excluded = busy.lists(_encode_json_array)
+        statement = due_executions_sql(**busy.flags, newest=newest)
+        parameters = (exact, *busy.bounds(until), *excluded, limit)
         return fetch_all(raw_connection(conn), statement, parameters, _WITH_VERSION)
 
     def due_queued_executions(
         self, conn: Connection, *, now: Millis, busy: ClaimExclusions, limit: int
     ) -> Sequence[Row]:
         """Return the oldest queued execution of each job that has none running."""
-        excluded, flags = _exclusion_params(busy)
-        statement = due_queued_sql(**flags)
+        excluded = busy.lists(_encode_json_array)
+        statement = due_queued_sql(**busy.flags)
         return fetch_all(raw_connection(conn), statement, (now, *excluded, limit), _WITH_VERSION)
 
     def next_due(
@@ -396,15 +396,6 @@ def _store_results_row_by_row(
         else:
             outcomes.append(WriteOutcome.STORED if found else WriteOutcome.NOT_OWNED)
     return outcomes
-
-
-def _exclusion_params(busy: ClaimExclusions) -> tuple[list[str], dict[str, bool]]:
-    """Return the bind parameters and keyword flags for the SQL that skips busy lanes and jobs."""
-    lists = [_encode_json_array(sorted(busy.lanes))] if busy.lanes else []
-    if busy.jobs:
-        lists.append(_encode_json_array(sorted(busy.jobs)))
-    lists.append(_encode_json_array(sorted(busy.capabilities)))
-    return lists, {"lanes": bool(busy.lanes), "jobs": bool(busy.jobs)}
 
 
 def _encode_json_array(values: Sequence[str] | Sequence[int]) -> str:

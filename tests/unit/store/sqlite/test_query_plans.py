@@ -32,7 +32,7 @@ from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import ErrorKind, Reason, State, close_execution
 from tocsin.domain.jobs.model import JobStatus, Overlap
-from tocsin.store.port import ExecutionQuery, JobQuery, JobSort
+from tocsin.store.port import ClaimScope, ExecutionQuery, JobQuery, JobSort
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.common.statements import ClaimExclusions
 from tocsin.store.sql.executions import listing, unfinished
@@ -215,6 +215,16 @@ def test_busy_lanes_are_skipped_within_the_indexes(plans: Plans) -> None:
     lines = plans.of(lambda conn: Within(conn, STATEMENTS).claim(request, plan_fires))
     uses(without_full_reads(lines), "timers_due", "executions_waiting")
     assert sum("TEMP B-TREE" in line for line in lines) <= 1, lines
+
+
+def test_a_claim_past_a_backlog_reads_the_indexes_from_its_bounds(plans: Plans) -> None:
+    now = NOW - 1_000_000
+    scope = ClaimScope(skipped_namespaces=frozenset({"busy"}), since=now, ahead_since=now)
+    request = claim_request(now, scope=scope)
+    lines = plans.of(lambda conn: Within(conn, STATEMENTS).claim(request, plan_fires))
+    without_full_reads(lines)
+    for column in ("due_at", "available_at"):
+        assert sum(f"(exact=? AND {column}>? AND {column}<?)" in line for line in lines) == 4, lines
 
 
 @pytest.mark.parametrize("jobs", [frozenset[str](), frozenset({OLD.id})])

@@ -5,9 +5,7 @@ rescue, overlap, cancelling and lists would need a second lookup.
 """
 
 from collections import Counter
-from collections.abc import Mapping, Sequence
-from operator import itemgetter
-from typing import Any, TypeAlias, TypeVar
+from collections.abc import Sequence
 
 import structlog
 from msgspec.structs import replace
@@ -24,10 +22,17 @@ from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy, Overlap
-from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner, newest_work_quota
+from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner
+from tocsin.store.sql.claims.candidates import (
+    Candidate,
+    find_overdue,
+    is_queued,
+    order_candidates,
+    read_due_work,
+)
 from tocsin.store.sql.claims.held_executions import try_decode_execution
-from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row
-from tocsin.store.sql.common.statements import ClaimExclusions, DueTimer
+from tocsin.store.sql.common.rows import EXECUTION_WIDTH
+from tocsin.store.sql.common.statements import DueTimer
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_waiting_run
 from tocsin.store.sql.executions.finished_runs import record_outcomes
@@ -49,16 +54,8 @@ log = structlog.stdlib.get_logger("tocsin.store")
 PLAN_RETRY_DELAY: Millis = MINUTE
 """The delay for a job that cannot be planned, so that it does not block others."""
 
-EXTRA_CANDIDATES = 100
-"""Rows read beyond the limit, since skipped or cancelled work uses no capacity."""
-
 MAX_EXAMINED_FIRES = 10_000
 """A soft limit on fire times per claim, so that it ends well within the lease."""
-
-AnyRow = TypeVar("AnyRow", bound=Sequence[Any])
-
-_Candidate: TypeAlias = tuple[Millis, str, bool, Any]
-"""The due instant, the id of the job or execution, whether it is exact, the row."""
 
 
 class ClaimTransaction:
@@ -85,6 +82,8 @@ class ClaimTransaction:
         self._queued: dict[str, Execution] = {}
         self._capacity_released = False
         self._more = False
+        self._left_from: list[Millis] = []
+        """The due times from which a limit has left work unclaimed."""
         self._examined = 0
         self._claims: list[Claim] = []
         self._closed: list[Execution] = []
@@ -102,7 +101,7 @@ class ClaimTransaction:
         pools_in_use = self._statements.begin_claim(self._conn, self._request.incarnation)
         if pools_in_use is None:
             raise LeaseRevoked(self._request.incarnation)
-        candidates = self._load_candidates()
+        read = candidates = self._load_candidates()
         while candidates:
             candidates = self._claim_candidates(candidates)
         admission = self._admit_pool_waiters() if pools_in_use or self._waiters else None
@@ -139,6 +138,8 @@ class ClaimTransaction:
             exact_at=due.exact,
             pool_at=None if admission is None else admission.wake_at,
             pools_waiting=admission is not None and admission.has_waiters,
+            overdue=find_overdue(read, self._jobs, now) if self._more else (),
+            resume_at=None if request.scope is None else min(self._left_from, default=None),
         )
 
     def _admit_pool_waiters(self) -> PoolAdmission:
@@ -170,41 +171,10 @@ class ClaimTransaction:
 
     # --- reading
 
-    def _load_candidates(self) -> list[_Candidate]:
+    def _load_candidates(self) -> list[Candidate]:
         """Load due timers and executions, oldest first, but with a share of the newest in front."""
         request, statements, conn = self._request, self._statements, self._conn
-        busy = ClaimExclusions(request.busy_lanes, request.busy_jobs, request.capabilities)
-        timers: list[tuple[bool, DueTimer]] = []
-        rows: list[Row] = []
-        for exact, until, limit in (
-            (False, request.ahead_until, request.ahead_limit),
-            (True, request.now, request.exact_limit),
-        ):
-            if limit <= 0:
-                continue
-            size = limit + EXTRA_CANDIDATES
-            found = statements.due_timers(conn, exact=exact, until=until, busy=busy, limit=size)
-            waiting = statements.due_executions(
-                conn, exact=exact, until=until, busy=busy, limit=size
-            )
-            self._more = self._more or len(found) == size or len(waiting) == size
-            quota = newest_work_quota(limit)
-            if len(found) == size and quota:
-                newest = statements.due_timers(
-                    conn, exact=exact, until=until, busy=busy, limit=quota, newest=True
-                )
-                found = [*found, *_exclude_duplicate_rows(found, newest)]
-            if len(waiting) == size and quota:
-                newest_rows = statements.due_executions(
-                    conn, exact=exact, until=until, busy=busy, limit=quota, newest=True
-                )
-                waiting = [*waiting, *_exclude_duplicate_rows(waiting, newest_rows)]
-            timers += [(exact, timer) for timer in found]
-            rows += waiting
-            if exact:
-                queued = statements.due_queued_executions(conn, now=until, busy=busy, limit=size)
-                rows += queued
-                self._more = self._more or len(queued) == size
+        timers, rows, self._more, self._left_from = read_due_work(conn, statements, request)
         if not timers and not rows:
             return []
         versions = {timer[0]: timer[4] for _, timer in timers}
@@ -216,7 +186,7 @@ class ClaimTransaction:
         for job_id, fire_times in planned.items():
             live = self._live.get(job_id, _NONE_LIVE)
             self._live[job_id] = replace(live, planned=fire_times)
-        candidates: list[_Candidate] = [
+        candidates: list[Candidate] = [
             (timer[2], timer[0], exact, timer) for exact, timer in timers
         ]
         for row in rows:
@@ -225,8 +195,7 @@ class ClaimTransaction:
                 continue
             leaves_at = execution.due if execution.available_at is None else execution.available_at
             candidates.append((leaves_at, execution.id, execution.exact, execution))
-        candidates.sort(key=_sort_key)
-        return _prioritize_newest_candidates(candidates, self._left)
+        return order_candidates(candidates, request, self._jobs)
 
     def _count_unfinished_executions(
         self, timers: Sequence[tuple[bool, DueTimer]]
@@ -244,9 +213,9 @@ class ClaimTransaction:
 
     # --- deciding
 
-    def _claim_candidates(self, candidates: Sequence[_Candidate]) -> list[_Candidate]:
+    def _claim_candidates(self, candidates: Sequence[Candidate]) -> list[Candidate]:
         """Claim due work up to the node's limits; return the items to try in another pass."""
-        postponed: list[_Candidate] = []
+        postponed: list[Candidate] = []
         self._capacity_released = False
         for candidate in candidates:
             row = candidate[3]
@@ -260,6 +229,7 @@ class ClaimTransaction:
         self._flush_writes()
         if postponed and not self._capacity_released:
             self._more = True
+            self._left_from += [due for due, _, _, row in postponed if not is_queued(row)]
             return []
         return postponed
 
@@ -309,7 +279,7 @@ class ClaimTransaction:
         planned = self._queued.get(execution.job_id)
         return execution if planned is None or planned.id > execution.id else planned
 
-    def _plan_timer(self, candidate: _Candidate) -> bool:
+    def _plan_timer(self, candidate: Candidate) -> bool:
         """Plan the executions of a due timer; return ``False`` if there is no capacity left."""
         _, job_id, exact, (_, fire_at, due_at, lane, _) = candidate
         capacity = self._left[exact]
@@ -429,12 +399,14 @@ class ClaimTransaction:
                     self._waiters.append(Claim(execution=row, job=job))
                 else:
                     self._more = True
+                    self._left_from.append(row.due)
             if plan.next is None:
                 ends.append(plan.job_id)
             else:
                 moves.append((plan.next, plan.fire_at))
                 if plan.next.due_at <= until:
                     self._more = True
+                    self._left_from.append(plan.next.due_at)
         if moves:
             statements.move_timers(conn, moves)
         if ends:
@@ -451,43 +423,9 @@ class ClaimTransaction:
         self._statements.add_to_counters(self._conn, changes)
 
 
-def _exclude_duplicate_rows(found: Sequence[AnyRow], newest: Sequence[AnyRow]) -> list[AnyRow]:
-    ids = {row[0] for row in found}
-    return [row for row in newest if row[0] not in ids]
-
-
-def _prioritize_newest_candidates(
-    candidates: list[_Candidate], limits: Mapping[bool, int]
-) -> list[_Candidate]:
-    """If more work is due than the node can take, move some of the newest to the front."""
-    exact_ones = sum(map(_exact, candidates))
-    counts = {True: exact_ones, False: len(candidates) - exact_ones}
-    quota = {
-        exact: newest_work_quota(limit)
-        for exact, limit in limits.items()
-        if counts[exact] > limit > 0
-    }
-    if not any(quota.values()):
-        return candidates
-    first: list[_Candidate] = []
-    others: list[_Candidate] = []
-    for candidate in reversed(candidates):
-        if quota.get(candidate[2], 0) > 0:
-            quota[candidate[2]] -= 1
-            first.append(candidate)
-        else:
-            others.append(candidate)
-    return first + others[::-1]
-
-
 _NONE_LIVE = LiveCounts()
 
 # Enum members bound to module names for speed: see domain/value.py.
 _CLAIMED = State.CLAIMED
 _ALLOW = Overlap.ALLOW
 _QUEUE = Overlap.QUEUE
-
-
-_exact = itemgetter(2)
-_sort_key = itemgetter(0, 1)
-"""The sort key: due instant, then id."""

@@ -57,7 +57,7 @@ class SqlClaims(StoreBase, ClaimStore):
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:
         return await self._write(
             lambda tx: ClaimTransaction(tx, request, plan).run(),
-            "engine" if request.ahead_limit else "urgent",
+            "urgent" if request.is_urgent else "engine",
         )
 
     @override

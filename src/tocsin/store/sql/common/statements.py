@@ -30,6 +30,27 @@ class ClaimExclusions(NamedTuple):
     jobs: frozenset[str]
     capabilities: frozenset[str] = frozenset()
     """Jobs that need any other capability are skipped too."""
+    namespaces: frozenset[str] = frozenset()
+    since: Millis = 0
+    """With ``namespaces``, earlier work is skipped too, except for queued executions."""
+
+    @property
+    def flags(self) -> dict[str, bool]:
+        """Which conditions a statement needs."""
+        return {
+            "lanes": bool(self.lanes),
+            "jobs": bool(self.jobs),
+            "namespaces": bool(self.namespaces),
+        }
+
+    def bounds(self, until: Millis) -> tuple[Millis, ...]:
+        """Return the parameters that bound the due time."""
+        return (until, self.since) if self.namespaces else (until,)
+
+    def lists(self, encode: Callable[[Any], str]) -> list[str]:
+        """Return the parameters of the conditions in ``flags``, then the capabilities."""
+        used = filter(None, (self.lanes, self.jobs, self.namespaces))
+        return [encode(sorted(values)) for values in (*used, self.capabilities)]
 
 
 class WriteOutcome(Enum):

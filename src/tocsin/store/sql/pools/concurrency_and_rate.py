@@ -177,7 +177,10 @@ class PoolAdmission:
         conn, now = self._conn, self._request.now
         self._clear_ended_entries()
         ready: list[tuple[Millis, PoolKey]] = []
+        scope = self._request.scope
         for key, state in load_pools_in_use(conn, now).items():
+            if scope is not None and key[0] in scope.skipped_namespaces:
+                continue
             if not self._expire_waiters(key, state):
                 self.has_waiters = True
                 self._schedule_next_claim(now + LOCKED_RETRY)

@@ -1,0 +1,190 @@
+"""Which due timers and executions a claim reads, and in which order it takes them."""
+
+from collections.abc import Mapping, Sequence
+from operator import itemgetter
+from typing import Any, NamedTuple, TypeAlias, TypeVar
+
+from sqlalchemy import Column, ColumnElement, Connection, bindparam, select, text
+
+from tocsin.domain.executions.model import Execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.store.port import OVERDUE_AFTER, ClaimRequest, ClaimScope, newest_work_quota
+from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
+from tocsin.store.sql.common.statements import ClaimExclusions, DueTimer, Statements
+from tocsin.store.sql.executions.tables import WAITING, executions
+from tocsin.store.sql.jobs.tables import timers as timer_table
+
+EXTRA_CANDIDATES = 100
+"""Rows read beyond the limit, since skipped or cancelled work uses no capacity."""
+
+MAX_SCOPE_ROWS = 200_000
+"""Rows of one kind that a scope may span, so that a claim ends well within the lease."""
+
+AnyRow = TypeVar("AnyRow", bound=Sequence[Any])
+
+Candidate: TypeAlias = tuple[Millis, str, bool, Any]
+"""The due instant, the id of the job or execution, whether it is exact, the row."""
+
+_AVAILABLE_AT = EXECUTION_COLUMNS.index("available_at")
+
+
+def _overflow_time(due: Column[int], *, exact: bool, since: str) -> ColumnElement[int]:
+    """Select the latest due time that does not fit in a scope. This reads only an index."""
+    return (
+        select(due)
+        .where(due.between(bindparam(since), bindparam("now" if exact else "until")))
+        .where(text(f"exact = {exact}" + (f" AND {WAITING}" if due.table is executions else "")))
+        .order_by(due.desc())
+        .limit(1)
+        .offset(bindparam("rows"))
+        .scalar_subquery()
+    )
+
+
+_OVERFLOW_TIMES = select(
+    _overflow_time(timer_table.c.due_at, exact=False, since="ahead_since"),
+    _overflow_time(timer_table.c.due_at, exact=True, since="since"),
+    _overflow_time(executions.c.available_at, exact=False, since="since"),
+    _overflow_time(executions.c.available_at, exact=True, since="since"),
+)
+
+
+class DueWork(NamedTuple):
+    """The rows that a claim has read."""
+
+    timers: list[tuple[bool, DueTimer]]
+    """Each with whether it is exact."""
+    executions: list[Row]
+    more: bool
+    unread_from: list[Millis]
+    """The due times at which full pages of timers and unqueued executions end."""
+
+
+def read_due_work(conn: Connection, statements: Statements, request: ClaimRequest) -> DueWork:
+    """Read the oldest due work of each requested kind, and the newest if there is too much."""
+    busy = ahead_busy = ClaimExclusions(request.busy_lanes, request.busy_jobs, request.capabilities)
+    if (scope := request.scope) is not None:
+        since, ahead_since = _bound_scope(conn, request, scope)
+        busy = busy._replace(namespaces=scope.skipped_namespaces, since=since)
+        ahead_busy = busy._replace(since=ahead_since)
+    timers: list[tuple[bool, DueTimer]] = []
+    rows: list[Row] = []
+    unread_from: list[Millis] = []
+    more_queued = False
+    for exact, until, limit, busy_timers in (
+        (False, request.ahead_until, request.ahead_limit, ahead_busy),
+        (True, request.now, request.exact_limit, busy),
+    ):
+        if limit <= 0:
+            continue
+        size, quota = limit + EXTRA_CANDIDATES, _newest_quota(request, limit)
+        found = statements.due_timers(conn, exact=exact, until=until, busy=busy_timers, limit=size)
+        waiting = statements.due_executions(conn, exact=exact, until=until, busy=busy, limit=size)
+        if len(found) == size:
+            unread_from.append(found[-1][2])
+            if quota:
+                newest = statements.due_timers(
+                    conn, exact=exact, until=until, busy=busy, limit=quota, newest=True
+                )
+                found = [*found, *_exclude_duplicate_rows(found, newest)]
+        if len(waiting) == size:
+            unread_from.append(waiting[-1][_AVAILABLE_AT])
+            if quota:
+                newest_rows = statements.due_executions(
+                    conn, exact=exact, until=until, busy=busy, limit=quota, newest=True
+                )
+                waiting = [*waiting, *_exclude_duplicate_rows(waiting, newest_rows)]
+        timers += [(exact, timer) for timer in found]
+        rows += waiting
+        if exact:
+            queued = statements.due_queued_executions(conn, now=until, busy=busy, limit=size)
+            rows += queued
+            more_queued = len(queued) == size
+    return DueWork(timers, rows, more_queued or bool(unread_from), unread_from)
+
+
+def order_candidates(
+    candidates: list[Candidate], request: ClaimRequest, jobs: Mapping[str, Job]
+) -> list[Candidate]:
+    """Sort by due time, but with some of the newest in front, and yielding namespaces last."""
+    ordered = _prioritize_newest(sorted(candidates, key=_sort_key), request)
+    if yielding := request.yielding:
+        # Work that this claim locks and leaves would be missed by a concurrent one with a scope.
+        behind = {job.id for job in jobs.values() if job.namespace in yielding}
+        ordered.sort(key=lambda candidate: _job_id(candidate) in behind)
+    return ordered
+
+
+def _prioritize_newest(candidates: list[Candidate], request: ClaimRequest) -> list[Candidate]:
+    """If more work is due than the node can take, move some of the newest to the front."""
+    exact_ones = sum(map(_exact, candidates))
+    counts = {True: exact_ones, False: len(candidates) - exact_ones}
+    quota = {
+        exact: _newest_quota(request, limit)
+        for exact, limit in ((False, request.ahead_limit), (True, request.exact_limit))
+        if counts[exact] > limit > 0
+    }
+    if not any(quota.values()):
+        return candidates
+    first: list[Candidate] = []
+    others: list[Candidate] = []
+    for candidate in reversed(candidates):
+        if quota.get(candidate[2], 0) > 0:
+            quota[candidate[2]] -= 1
+            first.append(candidate)
+        else:
+            others.append(candidate)
+    return first + others[::-1]
+
+
+def is_queued(row: object) -> bool:
+    """Return whether a candidate's row is an execution that has waited for others of its job."""
+    return isinstance(row, Execution) and row.queued
+
+
+def find_overdue(
+    candidates: Sequence[Candidate], jobs: Mapping[str, Job], now: Millis
+) -> list[tuple[Millis, Job]]:
+    """Return ``ClaimResult.overdue``."""
+    until = now - OVERDUE_AFTER
+    overdue = [
+        (candidate[0], job)
+        for candidate in candidates
+        if candidate[0] <= until
+        and not is_queued(candidate[3])
+        and (job := jobs.get(_job_id(candidate))) is not None
+    ]
+    return sorted(overdue, key=_due)
+
+
+def _job_id(candidate: Candidate) -> str:
+    _, key, _, row = candidate
+    return row.job_id if isinstance(row, Execution) else key
+
+
+def _bound_scope(
+    conn: Connection, request: ClaimRequest, scope: ClaimScope
+) -> tuple[Millis, Millis]:
+    """Return ``since`` and ``ahead_since``, raised if the scope spans too many rows."""
+    bounds = {"since": scope.since, "ahead_since": scope.ahead_since, "rows": MAX_SCOPE_ROWS}
+    bounds |= {"now": request.now, "until": request.ahead_until}
+    found: Sequence[Millis | None] = conn.execute(_OVERFLOW_TIMES, bounds).one()
+    ahead, *others = found
+    since = max((at + 1 for at in others if at is not None), default=scope.since)
+    return since, scope.ahead_since if ahead is None else ahead + 1
+
+
+def _newest_quota(request: ClaimRequest, limit: int) -> int:
+    return newest_work_quota(limit) if request.scope is None else 0
+
+
+def _exclude_duplicate_rows(found: Sequence[AnyRow], newest: Sequence[AnyRow]) -> list[AnyRow]:
+    ids = {row[0] for row in found}
+    return [row for row in newest if row[0] not in ids]
+
+
+_due = itemgetter(0)
+_exact = itemgetter(2)
+_sort_key = itemgetter(0, 1)
+"""The sort key: due instant, then id."""
