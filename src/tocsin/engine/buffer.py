@@ -16,6 +16,10 @@ LANE_BATCH = 500
 """Claims of one lane that are made ready before those of the next lane."""
 
 
+FAVOURED_EXACT, FAVOURED, EXACT, PREFETCHED = range(4)
+"""The order within a lane. While some namespaces are behind, the others' claims are favoured."""
+
+
 class ClaimStage(Enum):
     """The lifecycle stage of a claimed execution on this node, from waiting to recorded."""
 
@@ -47,6 +51,7 @@ class BufferedClaim:
         "lane",
         "leaves_at",
         "prepared",
+        "priority",
         "set_aside",
         "since",
         "slow",
@@ -61,6 +66,7 @@ class BufferedClaim:
         self.lane = execution.lane + LANES * hash(claim.job.spec.target.concurrency_key)
         """Its lane on this node, which has one origin only; the store's is ``lane % LANES``."""
         self.leaves_at = execution.due if execution.available_at is None else execution.available_at
+        self.priority = EXACT if execution.exact else PREFETCHED
         self.stage = _WAITING
         self.prepared: object = None
         """The result of ``Caller.prepare``."""

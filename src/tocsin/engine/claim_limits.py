@@ -58,6 +58,7 @@ class ClaimCapacity:
         self._claims = claims
         self._lanes = lanes
         self._max_held = max_held
+        self._max_in_flight = max_in_flight
         # Generous, so that a burst to one target can be claimed ahead. ``saturated`` detects a
         # hanging target much earlier.
         self._max_held_per_lane = max(1, max_held // 2)
@@ -71,7 +72,11 @@ class ClaimCapacity:
 
     @property
     def remaining(self) -> int:
-        """How many more claims fit in the buffer, allowing for claim requests in progress."""
+        """How many more claims fit in the buffer; an eighth may be kept for favoured ones."""
+        return max(0, self._room - self._max_held // 8) if self._lanes.yielding else self._room
+
+    @property
+    def _room(self) -> int:
         promised = sum(fetch.expected for fetch in self.fetches)
         return max(0, self._max_held - len(self._claims) - promised - self._unconfirmed)
 
@@ -84,6 +89,16 @@ class ClaimCapacity:
     def free_slots(self) -> int:
         """The number of additional calls that could start immediately."""
         return min(self._lanes.free_slots(self._claims.due), self.remaining)
+
+    def favoured_limits(self, batch: int) -> tuple[int, int]:
+        """Return how many favoured executions a request may claim in advance, and exactly."""
+        room = self._room
+        exact = min(batch, self._max_in_flight - self._lanes.in_flight, (room + 1) // 2)
+        return min(batch, room - exact), exact
+
+    def closed_lanes(self) -> frozenset[int]:
+        """Return the lanes (groups of targets) that have no slot even for a favoured claim."""
+        return self._lanes.closed_lanes()
 
     def full_lanes(self) -> frozenset[int]:
         """Return the lanes (groups of targets) that are at their concurrency limit."""

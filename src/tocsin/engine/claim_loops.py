@@ -14,7 +14,8 @@ from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer, ClaimOutcome
 from tocsin.engine.loop import LoopBackoff
-from tocsin.engine.pace import MIN_STORE_STEP
+from tocsin.engine.pace import CONTENDED_BATCH, MIN_STORE_STEP
+from tocsin.engine.turns import Turns
 from tocsin.store.port import ClaimResult
 
 BATCH = 1_000
@@ -27,6 +28,9 @@ NEVER: Millis = 10**15
 
 EXACT_WINDOW: Millis = 1_000
 """The period around an exact claim in which more are expected."""
+
+YIELDING_STEP: Millis = 200
+"""The step of exact claims while ``FairClaimLoop``, which waits for them, serves the punctual."""
 
 LEAD_TIME: Millis = 100
 """How long before its instant a claim should begin, so that the call leaves on time."""
@@ -41,6 +45,7 @@ class ClaimLoop:
         self._claimer = claimer
         self._capacity = claimer.dispatcher.capacity
         self._pace = claimer.dispatcher.pace
+        self._turns = Turns(claimer.dispatcher.backlog)
         self._lease = claimer.lease
         self._clock = claimer.clock
         self._poll = poll
@@ -76,6 +81,10 @@ class ClaimLoop:
     def _lookahead_ms(self) -> Millis:
         """How many milliseconds before their due time executions are claimed."""
         return 0
+
+    def _gathering_time(self, now: Millis) -> Millis:
+        """Return for how long hints are gathered after a claim."""
+        return min(self._pace.store_step, self._pool_at - now)
 
     def stop(self) -> None:
         """Make ``run`` return after the current claim."""
@@ -136,7 +145,7 @@ class ClaimLoop:
                 continue
             self._backoff.record_success()
             # Hints are gathered for a step, unless a backlog or a pool's rate cannot wait.
-            step = min(self._pace.store_step, self._pool_at - now) if poll_at > now else 0
+            step = self._gathering_time(now) if poll_at > now else 0
             step = max(step, MIN_STORE_STEP)
             gathered_at = self._clock.monotonic() + step / 1_000
             self._schedule_poll(poll_at)
@@ -192,10 +201,17 @@ class DueClaimLoop(ClaimLoop):
         self._earliest_hint = min(self._earliest_hint, due_at)
         super().notify_due(due_at)
 
+    def _gathering_time(self, now: Millis) -> Millis:
+        dispatcher = self._claimer.dispatcher
+        if dispatcher.is_contended and dispatcher.backlog.is_bottleneck:
+            return YIELDING_STEP
+        return super()._gathering_time(now)
+
     @property
     def claim_limit(self) -> int:
         """The maximum number of executions to ask for in the next claim request."""
-        return min(self._slots, self._capacity.free_slots)
+        batch = CONTENDED_BATCH if self._claimer.dispatcher.is_contended else BATCH
+        return min(batch, self._slots, self._capacity.free_slots)
 
     def record_result(self, now: Millis, result: ClaimOutcome) -> None:
         """Adjust this loop's batch size and next poll time from the result of a claim request."""
@@ -223,7 +239,7 @@ class DueClaimLoop(ClaimLoop):
         skipped = full | capacity.busy_jobs()
         claimed: ClaimResult | None = None
         if slots:
-            result = await self._claimer.claim(now, exact=slots, busy_lanes=full)
+            result = await self._claimer.claim(now, exact=slots, busy_lanes=full, turns=self._turns)
             self.record_result(now, result)
             claimed = result.claimed
         self._wake_when_free(skipped, capacity.full_lanes, lambda: capacity.free_slots)
@@ -253,15 +269,21 @@ class PrefetchLoop(ClaimLoop):
         capacity = self._capacity
         saturated = capacity.saturated_lanes()
         skipped = saturated | capacity.busy_jobs()
-        hurried = self._exact.expects_claims()
-        ahead = min(SMALL_BATCH if hurried else BATCH, capacity.ahead_limit)
+        dispatcher = self._claimer.dispatcher
+        # Turns are for one loop, and shorter ones are more even.
+        hurried = self._exact.expects_claims() or len(dispatcher.backlog.behind) > 1
+        batch = CONTENDED_BATCH if dispatcher.is_contended else SMALL_BATCH if hurried else BATCH
+        ahead = min(batch, capacity.ahead_limit)
         slots = self._exact.claim_limit
         # The two loops skip different busy lanes.
-        if hurried or saturated or capacity.full_lanes() or ahead + slots > capacity.remaining:
+        is_separate = hurried or dispatcher.yielding or saturated or capacity.full_lanes()
+        if is_separate or ahead + slots > capacity.remaining:
             slots = 0
         claimed: ClaimResult | None = None
         if ahead:
-            result = await self._claimer.claim(now, ahead=ahead, exact=slots, busy_lanes=saturated)
+            result = await self._claimer.claim(
+                now, ahead=ahead, exact=slots, busy_lanes=saturated, turns=self._turns
+            )
             claimed = result.claimed
             self._was_empty = not claimed.claims and claimed.wake_at != claimed.exact_at
             if slots:

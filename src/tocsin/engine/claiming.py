@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import NamedTuple, Protocol
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
@@ -16,7 +17,8 @@ from tocsin.engine.dispatch import Dispatcher
 from tocsin.engine.lease import Lease
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcome_log import log_outcomes
-from tocsin.store.port import Claim, ClaimRequest, ClaimResult, ClaimStore, JobStore
+from tocsin.engine.turns import Turns
+from tocsin.store.port import Claim, ClaimRequest, ClaimResult, ClaimScope, ClaimStore, JobStore
 
 BUFFER_BATCH = 250
 """Claims buffered per batch: about 1 ms of work."""
@@ -79,8 +81,12 @@ class Claimer:
         ahead: int = 0,
         exact: int = 0,
         busy_lanes: frozenset[int],
+        scope: ClaimScope | None = None,
+        turns: Turns | None = None,
     ) -> ClaimOutcome:
         """Claim up to ``ahead`` executions in advance, and up to ``exact`` at their due time.
+
+        ``turns`` may give the request to one namespace.
 
         Raises ``LeaseRevoked`` if the node lost its lease, and ``StoreError`` if the store fails.
         """
@@ -94,8 +100,17 @@ class Claimer:
             busy_lanes=busy_lanes,
             busy_jobs=self.dispatcher.capacity.busy_jobs() | self.excluded_jobs,
             capabilities=self.dispatcher.capabilities,
+            yielding=self.dispatcher.yielding,
+            scope=scope,
         )
         with self._track_ownership_change(ahead + exact):
+            if turns is not None and (turn := turns.next_turn(request)) is not None:
+                namespace, narrowed = turn
+                outcome = await self._run_claim_request(narrowed)
+                turns.record(namespace, narrowed, outcome.claimed)
+                # The loop comes back at once for the other namespaces.
+                claimed = replace(outcome.claimed, wake_at=now, exact_at=now)
+                return outcome._replace(claimed=claimed)
             return await self._run_claim_request(request)
 
     def next_due(self) -> Millis | None:
@@ -146,6 +161,9 @@ class Claimer:
                 # Publish before their replacements start.
                 self._bus.publish(ExecutionsChanged(executions=claimed.closed))
             await self._buffer_claims(incarnation, claimed.claims, fetch)
+        skipped = None if request.scope is None else request.scope.skipped_namespaces
+        source = (request.ahead_limit > 0, skipped)
+        self.dispatcher.backlog.note_claim(source, claimed.claims, claimed.overdue, request.now)
         if request.ahead_limit:
             self._wake_at = claimed.wake_at
         if request.exact_limit:
@@ -160,7 +178,8 @@ class Claimer:
             await self._publish_completed_jobs(claimed)
         if not request.exact_limit:
             return ClaimOutcome(claimed, 0, 0)
-        self.pools_waiting = claimed.pools_waiting
+        if request.scope is None:
+            self.pools_waiting = claimed.pools_waiting
         need_slots = [claim for claim in claimed.claims if claim.execution.exact]
         turned_away = self.dispatcher.drop_excess(need_slots)
         if turned_away:

@@ -28,6 +28,7 @@ from tocsin.engine.claiming import Claimer
 from tocsin.engine.clock import Clock
 from tocsin.engine.deferred_start import DeferAttempts, DeferredAttemptStarter
 from tocsin.engine.dispatch import Dispatcher
+from tocsin.engine.fair_claims import FairClaimLoop
 from tocsin.engine.lease import Lease
 from tocsin.engine.loop import LoopBackoff, MaintenanceTask, run_periodically
 from tocsin.engine.maintenance.alert_timers import AlertTimers, PauseCallback, ignore_pause_request
@@ -145,6 +146,8 @@ class Engine:
         self._is_leader = claimer.allowed
         self.fire_exact = DueClaimLoop(claimer=claimer, poll=options.poll)
         self.fire = PrefetchLoop(claimer=claimer, poll=options.poll, exact=self.fire_exact)
+        self.fire_fair = FairClaimLoop(claimer=claimer, store=store, poll=options.poll)
+        self._claim_loops = (self.fire, self.fire_exact, self.fire_fair)
         self.reconciler = ClaimReconciler(
             store=store,
             claimer=claimer,
@@ -231,8 +234,10 @@ class Engine:
         self.recorder.forget = self.dispatcher.drop_claims
         self.recorder.prefers_small_batches = self.fire_exact.expects_claims
         self.recorder.store_step = lambda: self.dispatcher.pace.store_step
+        self.recorder.is_contended = lambda: self.dispatcher.is_contended
+        self.recorder.yielding = lambda: self.dispatcher.yielding
         claimer.on_unconfirmed = self.dispatcher.on_stray = self.reconciler.wake
-        for revocable in (self.recorder, self.fire, self.fire_exact, self.reconciler):
+        for revocable in (self.recorder, *self._claim_loops, self.reconciler):
             revocable.on_revoked = self._on_revoked
         self._maintenance = [*self._maintenance_tasks(), *also]
         if on_forecast is not None:
@@ -348,8 +353,7 @@ class Engine:
         if self._stopping:
             return
         loops = {
-            "fire": self.fire.run,
-            "fire_exact": self.fire_exact.run,
+            **{loop.name: loop.run for loop in self._claim_loops},
             "adopt": self.reconciler.run,
             "recorder": self.recorder.run,
             **{task.name: self._build_maintenance_loop(task) for task in self._maintenance},
@@ -419,9 +423,9 @@ class Engine:
         tasks = self._tasks
         if tasks:
             # Let claim requests finish: a cancelled one could commit without being buffered.
-            self.fire.stop()
-            self.fire_exact.stop()
-            claims = [tasks["fire"], tasks["fire_exact"]]
+            for loop in self._claim_loops:
+                loop.stop()
+            claims = [tasks[loop.name] for loop in self._claim_loops]
             await asyncio.wait(claims, timeout=self._options.lease_ttl / 1_000)
         lasting = {"recorder", *(one.name for one in self._maintenance if one.during_shutdown)}
         for name, task in tasks.items():
@@ -511,7 +515,9 @@ class Engine:
                     self.dispatcher.on_jobs_changed(event.jobs)
                 if event.due_at is not None:
                     self._wake_claim_loops(event.due_at)
+                    self.fire_fair.notify_jobs(event.jobs, event.due_at)
             case ExecutionsChanged():
+                self.fire_fair.notify_executions(event.executions)
                 if event.deferred:
                     self._meter.record_deferred_results(event.executions)
                     log_outcomes(event.executions)
@@ -537,6 +543,7 @@ class Engine:
                     self.dispatcher.abort(ended)
             case WorkDue(at=at):
                 self._wake_claim_loops(at)
+                self.fire_fair.notify_due(at)
             case _:
                 pass
 

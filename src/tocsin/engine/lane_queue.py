@@ -2,8 +2,11 @@
 
 from collections import OrderedDict
 
+FIRST = -4
+"""The rank of a lane whose next call is favoured over a backlog."""
+
 URGENT = -3
-"""The rank of a lane that precedes all others."""
+"""The rank of a lane whose next call is an exact claim."""
 
 LONE = -2
 """The rank of an idle lane that gets a single call, which must not wait for a burst to start."""

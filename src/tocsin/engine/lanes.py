@@ -8,12 +8,13 @@ Slots are not shared round-robin, because a burst would then need more handshake
 
 from collections import Counter, deque
 from collections.abc import Iterable, Iterator, Sequence
-from itertools import islice
+from itertools import chain, islice
+from operator import attrgetter
 from typing import TypeVar
 
 from tocsin.domain.targets.base import LANES
-from tocsin.engine.buffer import BufferedClaim
-from tocsin.engine.lane_queue import LONE, NEW, URGENT, LaneQueue
+from tocsin.engine.buffer import EXACT, FAVOURED, FAVOURED_EXACT, PREFETCHED, BufferedClaim
+from tocsin.engine.lane_queue import FIRST, LONE, NEW, URGENT, LaneQueue
 
 Key = TypeVar("Key", int, str)
 
@@ -51,6 +52,8 @@ class LaneScheduler:
 
     A lane is skipped while it is at its limit or has ``eager`` recently started calls. A job at its
     limit waits. Executions that could not be claimed in advance (``exact``) go first.
+
+    Namespaces that are ``yielding`` go after all others, and leave them some slots of each lane.
     """
 
     def __init__(
@@ -61,7 +64,11 @@ class LaneScheduler:
         self._max_lone = (self._max_ahead + max_in_flight) // 2
         self._max_per_lane = max_per_lane
         self._max_per_job = max_per_job
+        self._lane_limit = max_per_lane
+        """The limit per lane for calls that are not favoured."""
+        self._max_eager = eager
         self._eager = min(eager, max_per_lane)
+        self.yielding: frozenset[str] = frozenset()
         self._slow: dict[int, int] = {}
         """The number of slow calls per lane."""
         self._throttled: set[int] = set()
@@ -83,16 +90,51 @@ class LaneScheduler:
             waiting = self._ready[lane] = deque()
         first = []
         for buffered in claims:
-            if buffered.claim.execution.exact:
-                first.append(buffered)
-            else:
+            if self.yielding or buffered.priority < EXACT:
+                self._prioritize(buffered)
+            if buffered.priority == PREFETCHED:
                 waiting.append(buffered)
+            else:
+                first.append(buffered)
         if first:
-            at = _first_prefetched_index(waiting)
-            for index, buffered in enumerate(first, at):
-                waiting.insert(index, buffered)
+            earlier = []
+            while waiting and waiting[0].priority != PREFETCHED:
+                earlier.append(waiting.popleft())
+            waiting.extendleft(sorted(earlier + first, key=_priority)[::-1])
             self._queue.discard(lane)  # Move it to the front.
         self._schedule_lane(lane, new=new)
+
+    def set_yielding(self, namespaces: frozenset[str]) -> None:
+        """Let all other namespaces go first, also with their queued claims; none if empty."""
+        self.yielding = namespaces
+        self._lane_limit = self._max_per_lane - (self._max_per_lane // RESERVE if namespaces else 0)
+        self._eager = min(self._max_eager, self._lane_limit)
+        for lane, waiting in self._ready.items():
+            for buffered in waiting:
+                self._prioritize(buffered)
+            self._ready[lane] = deque(sorted(waiting, key=_priority))
+            self._queue.discard(lane)
+            self._schedule_lane(lane)
+
+    def _prioritize(self, buffered: BufferedClaim) -> None:
+        execution = buffered.claim.execution
+        if self.yielding and execution.namespace not in self.yielding:
+            buffered.priority = FAVOURED_EXACT if execution.exact else FAVOURED
+        else:
+            buffered.priority = EXACT if execution.exact else PREFETCHED
+
+    def _limit_for(self, buffered: BufferedClaim) -> int:
+        return self._max_per_lane if buffered.priority < EXACT else self._lane_limit
+
+    @property
+    def has_queued(self) -> bool:
+        """Whether any due claim waits in a lane."""
+        return bool(self._ready)
+
+    def sample_queued(self, size: int) -> tuple[int, list[BufferedClaim]]:
+        """Return every n-th queued claim, about ``size`` at most, and n."""
+        step = 1 + sum(map(len, self._ready.values())) // size
+        return step, list(islice(chain.from_iterable(self._ready.values()), 0, None, step))
 
     @property
     def can_start(self) -> bool:
@@ -180,7 +222,7 @@ class LaneScheduler:
             _decrement_count(self._slow, lane)
         rank = self._ranks.get(lane)
         # The rank of the only queued lane does not matter.
-        if self._ready and (rank is None or (rank != URGENT and len(self._ranks) > 1)):
+        if self._ready and (rank is None or (rank > URGENT and len(self._ranks) > 1)):
             self._queue.discard(lane)
             self._schedule_lane(lane, warm=True)
         if self._deferred and job_id in self._deferred:
@@ -201,8 +243,8 @@ class LaneScheduler:
         if not waiting:
             del self._ready[buffered.lane]
             self._queue.discard(buffered.lane)
-        elif execution.exact and not waiting[0].claim.execution.exact:
-            # The remaining claims must not precede exact claims.
+        elif buffered.priority < waiting[0].priority:
+            # The remaining claims must not inherit its rank.
             self._queue.discard(buffered.lane)
             self._schedule_lane(buffered.lane)
         if aside is not None and buffered.set_aside:
@@ -223,7 +265,11 @@ class LaneScheduler:
         for buffered in claims:
             execution = buffered.claim.execution
             lane, job_id = buffered.lane, execution.job_id
-            if free and lanes[lane] < self._max_per_lane and jobs[job_id] < self._max_per_job:
+            if (
+                free
+                and lanes[lane] < self._limit_for(buffered)
+                and jobs[job_id] < self._max_per_job
+            ):
                 free -= 1
                 lanes[lane] += 1
                 jobs[job_id] += 1
@@ -239,19 +285,31 @@ class LaneScheduler:
         never use the reserved slots. Claims queued in a full lane are not counted.
         """
         ready = sum(
-            min(len(waiting), self._max_per_lane - self._calling.get(lane, 0))
+            min(len(waiting), max(0, self._lane_limit - self._calling.get(lane, 0)))
             for lane, waiting in self._ready.items()
         )
         ahead = min(ready + due, max(0, self._max_ahead - self.in_flight))
-        return max(0, self._max_in_flight - self.in_flight - ahead)
+        limit = self._max_lone if self.yielding else self._max_in_flight
+        return max(0, limit - self.in_flight - ahead)
 
     def full_lanes(self) -> frozenset[int]:
         """Return the lane numbers of the target origins that are at their concurrency limit."""
         return frozenset(
             lane % LANES
             for lane in self._ready.keys() | self._calling.keys()
-            if self._count_running_and_queued(lane) >= self._max_per_lane
+            if self._count_running_and_queued(lane) >= self._lane_limit
         )
+
+    def closed_lanes(self) -> frozenset[int]:
+        """Return the lane numbers of the origins for which not even a favoured call can start."""
+        return self._lanes_calling(self._max_per_lane)
+
+    def slow_lanes(self) -> frozenset[int]:
+        """Return the lane numbers of the origins whose responses take up most of their slots."""
+        return self._lanes_calling(0.75 * min(self._max_per_lane, self._max_in_flight))
+
+    def _lanes_calling(self, count: float) -> frozenset[int]:
+        return frozenset(lane % LANES for lane, calls in self._calling.items() if calls >= count)
 
     def saturated_lanes(self, *, has_room: bool = True) -> frozenset[int]:
         """Return the lane numbers of origins with so long a backlog that no more is claimed.
@@ -275,7 +333,7 @@ class LaneScheduler:
 
     def _in_flight_limit(self, lane: int) -> int:
         """Return the node-wide concurrency limit that applies to the next call in a lane."""
-        if self._ready[lane][0].claim.execution.exact:
+        if self._ready[lane][0].priority != PREFETCHED:
             return self._max_in_flight
         return self._max_lone if self._ranks[lane] == LONE else self._max_ahead
 
@@ -299,16 +357,16 @@ class LaneScheduler:
             del self._deferred[job_id]
 
     def _requeue_claim(self, lane: int, buffered: BufferedClaim) -> None:
-        exact = buffered.claim.execution.exact
+        self._prioritize(buffered)
         waiting = self._ready.setdefault(lane, deque())
-        index = 0 if exact else _first_prefetched_index(waiting)
-        for other in islice(waiting, index, None):
-            # Insert after earlier resumed claims, before all others.
-            if not other.set_aside or other.claim.execution.exact is not exact:
+        index = 0
+        for other in waiting:
+            # Insert after earlier resumed claims, before all others of its priority.
+            if (other.priority, not other.set_aside) > (buffered.priority, False):
                 break
             index += 1
         waiting.insert(index, buffered)
-        if exact:
+        if buffered.priority != PREFETCHED:
             self._queue.discard(lane)  # Move it to the front.
         self._schedule_lane(lane)
 
@@ -316,9 +374,11 @@ class LaneScheduler:
         if lane in self._ranks or not (waiting := self._ready.get(lane)):
             return
         calling = self._calling.get(lane, 0)
-        if calling >= self._max_per_lane:
+        if calling >= self._lane_limit and calling >= self._limit_for(waiting[0]):
             return
-        if waiting[0].claim.execution.exact:
+        if (priority := waiting[0].priority) < EXACT:
+            self._queue.add(lane, FIRST, front=False)
+        elif priority == EXACT:
             # An exact claim has a free slot, and its checks are valid only now.
             self._queue.add(lane, URGENT, front=True)
         elif calling < self._eager or calling - self._slow.get(lane, 0) < self._eager:
@@ -331,13 +391,7 @@ class LaneScheduler:
             self._throttled.discard(lane)
 
 
-def _first_prefetched_index(waiting: Iterable[BufferedClaim]) -> int:
-    index = 0
-    for buffered in waiting:
-        if not buffered.claim.execution.exact:
-            break
-        index += 1
-    return index
+_priority = attrgetter("priority")
 
 
 def _decrement_count(counts: dict[Key, int], key: Key) -> None:

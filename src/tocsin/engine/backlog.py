@@ -1,0 +1,188 @@
+"""Measures how far the node is behind, and because of which namespaces.
+
+It samples only while something is overdue, so a node that keeps up does nothing here.
+"""
+
+import asyncio
+import math
+from collections import defaultdict
+from collections.abc import Callable, Hashable, Sequence
+from typing import NamedTuple
+
+from tocsin.domain.claims.overload import find_causes, find_rivals
+from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.engine.buffer import ClaimBuffer
+from tocsin.engine.clock import Clock
+from tocsin.engine.lanes import LaneScheduler
+from tocsin.engine.lease import Lease
+from tocsin.store.port import OVERDUE_AFTER, Claim
+
+INTERVAL = 0.05
+"""Seconds between two checks."""
+
+SAMPLE_SIZE = 100
+
+SAMPLE_LIFETIME = 1.0
+"""Seconds for which the overdue work that a claim has found counts."""
+
+BEHIND_FOR = 2.0
+"""Seconds for which a namespace stays behind after it last had a backlog."""
+
+SATURATED_LAG: Millis = SECOND
+SATURATED_AFTER: Millis = MINUTE
+"""A node is saturated once it has been that far behind for this long."""
+
+SATURATION_MARGIN: Millis = 10 * SECOND
+"""For how long a saturated node may seem to keep up, and still count as saturated."""
+
+
+class Saturation(NamedTuple):
+    """A lasting backlog for which the node itself is the bottleneck."""
+
+    lag: Millis
+    """The age of the oldest overdue work, at its highest."""
+    namespaces: frozenset[str]
+    """Those that cause it."""
+
+
+class _Sample(NamedTuple):
+    """Overdue work, of which each item stands for ``weight`` runs."""
+
+    at: float
+    weight: int
+    items: Sequence[tuple[Millis, Job]]
+    """How late a run is, and its job."""
+
+
+class Backlog:
+    """Finds the namespaces that are behind, from the overdue work in the store and in the lanes."""
+
+    def __init__(
+        self, claims: ClaimBuffer, lanes: LaneScheduler, *, lease: Lease, clock: Clock
+    ) -> None:
+        self._claims = claims
+        self._lanes = lanes
+        self._lease = lease
+        self._clock = clock
+        self._timer: asyncio.TimerHandle | None = None
+        self._checked_at = 0.0
+        self._in_store: dict[Hashable, _Sample] = {}
+        self._behind_at: dict[str, float] = {}
+        self._saturating_at: dict[str, float] = {}
+        self._saturated_for = 0.0
+        """Milliseconds in which the node was the bottleneck, minus those in which it was not."""
+        self._lag: Millis = 0
+        self.behind: frozenset[str] = frozenset()
+        """The namespaces that cause a backlog, whether the node or a target is the bottleneck."""
+        self.lanes_of: dict[str, set[int]] = {}
+        """The lanes in which a namespace last had overdue work."""
+        self.rates: defaultdict[str, float] = defaultdict(float)
+        """Runs claimed per second, by namespace; measured only during a backlog."""
+        self.on_change: Callable[[], None] = lambda: None
+        """Called when ``behind`` has changed."""
+
+    @property
+    def saturation(self) -> Saturation | None:
+        """The node's lasting backlog, unless it is due to a slow target or a job at its limit."""
+        if self._saturated_for < SATURATED_AFTER:
+            return None
+        return Saturation(self._lag, frozenset(self._saturating_at))
+
+    @property
+    def is_bottleneck(self) -> bool:
+        """Whether there is a backlog that waits for the node itself, not for a target."""
+        return bool(self._saturating_at)
+
+    def note_claim(
+        self,
+        source: Hashable,
+        claims: Sequence[Claim],
+        overdue: Sequence[tuple[Millis, Job]],
+        now: Millis,
+    ) -> None:
+        """Take in the result of a request; it replaces the last sample from the same ``source``."""
+        if overdue:
+            weight = math.ceil(len(overdue) / SAMPLE_SIZE)
+            items = [(now - due, job) for due, job in overdue[::weight]]
+            self._in_store[source] = _Sample(self._clock.monotonic(), weight, items)
+            self.watch()
+        if self.behind:
+            rates = self.rates
+            for claim in claims:
+                rates[claim.job.namespace] += 1
+
+    def watch(self) -> None:
+        """Start to check, because work waits."""
+        if self._timer is None:
+            self._checked_at = self._clock.monotonic()
+            self._timer = asyncio.get_running_loop().call_later(INTERVAL, self._check)
+
+    def _check(self) -> None:
+        self._timer = None
+        at = self._clock.monotonic()
+        elapsed = min(at - self._checked_at, SAMPLE_LIFETIME)
+        for namespace in self.rates:
+            self.rates[namespace] *= math.exp(-elapsed)
+        self._in_store = {
+            source: sample
+            for source, sample in self._in_store.items()
+            if at - sample.at < SAMPLE_LIFETIME
+        }
+        # Without a lease nothing starts, whatever the load.
+        samples = [*self._in_store.values(), self._sample_lanes(at)] if self._lease.held else []
+        lag = self._find_causes(samples, at)
+        change = 1_000 * (elapsed if lag >= SATURATED_LAG else -elapsed)
+        most = SATURATED_AFTER + SATURATION_MARGIN if self._saturating_at else 0
+        self._saturated_for = max(0, min(most, self._saturated_for + change))
+        self._lag = max(self._lag, lag) if self._saturated_for else 0
+        if self._behind_at.keys() != self.behind:
+            self.behind = frozenset(self._behind_at)
+            if not self.behind:
+                self.rates.clear()
+            self.on_change()
+        if self.behind or (samples and self._lanes.has_queued):
+            self.watch()
+
+    def _sample_lanes(self, at: float) -> _Sample:
+        now = self._clock.now()
+        weight, queued = self._lanes.sample_queued(SAMPLE_SIZE)
+        items = [(now - buffered.leaves_at, buffered.claim.job) for buffered in queued]
+        return _Sample(at, weight, [item for item in items if item[0] >= OVERDUE_AFTER])
+
+    def _find_causes(self, samples: Sequence[_Sample], at: float) -> Millis:
+        """Update who is behind; return the age of the oldest work that waits for the node."""
+        slow_lanes, busy_jobs = self._lanes.slow_lanes(), self._claims.jobs_at_limit
+        lanes_of: defaultdict[str, set[int]] = defaultdict(set)
+        behind: set[str] = set()
+        saturating: set[str] = set()
+        lag = 0
+        for sample in samples:
+            for_target: defaultdict[str, int] = defaultdict(int)
+            for_node: defaultdict[str, int] = defaultdict(int)
+            oldest = 0
+            for late, job in sample.items:
+                if job.id in busy_jobs:
+                    continue  # It delays only itself.
+                lanes_of[job.namespace].add(lane := job.spec.lane)
+                if lane in slow_lanes:
+                    for_target[job.namespace] += sample.weight
+                else:
+                    for_node[job.namespace] += sample.weight
+                    oldest = max(oldest, late)
+            behind |= find_causes(for_target)
+            if causes := find_causes(for_node):
+                saturating |= causes
+                lag = max(lag, oldest)
+        if saturating:
+            behind |= saturating | find_rivals(self.rates, saturating)
+        self._behind_at = _renew(self._behind_at, behind, at)
+        self._saturating_at = _renew(self._saturating_at, saturating, at)
+        known = self.lanes_of | lanes_of
+        self.lanes_of = {name: known[name] for name in self._behind_at if name in known}
+        return lag
+
+
+def _renew(seen_at: dict[str, float], namespaces: set[str], at: float) -> dict[str, float]:
+    recent = {namespace: seen for namespace, seen in seen_at.items() if at - seen < BEHIND_FOR}
+    return recent | dict.fromkeys(namespaces, at)

@@ -1,0 +1,185 @@
+"""One namespace's overload, at a tenth of the real rates and batch sizes."""
+
+import asyncio
+from collections import Counter
+
+import pytest
+
+from tests.simulation.definitions import URL, at, every
+from tests.simulation.receiver import BUSY, OK, Behaviour
+from tests.simulation.world import World
+from tocsin.engine import claim_loops, recorder
+from tocsin.services.common.scope import CallerScope
+
+CAPACITY = 500
+"""Runs a second that the store can claim and record."""
+
+START = 2
+SECONDS = 5
+
+
+@pytest.fixture(autouse=True)
+def _small_batches(monkeypatch):
+    for module in (claim_loops, recorder):
+        monkeypatch.setattr(module, "BATCH", 100)
+        monkeypatch.setattr(module, "SMALL_BATCH", 25)
+        monkeypatch.setattr(module, "CONTENDED_BATCH", 10)
+
+
+async def create(world, namespace, definitions):
+    node = world.living[0]
+    jobs = node.jobs.with_scope(CallerScope(namespace=namespace))
+    return [
+        (await node.ask(lambda fields=fields: jobs.create({"target": URL} | fields))).view.job
+        for fields in definitions
+    ]
+
+
+async def add_load(world, namespace, rate, **fields):
+    """Have ``rate`` runs a second due, each job's two far enough apart for a backlog to grow."""
+    count, half = round(rate * SECONDS / 2), SECONDS / 2
+    schedules = (
+        every(world, f"{half * 1_000:.0f}ms", start=START + number / rate, until=START + SECONDS)
+        for number in range(count)
+    )
+    return await create(world, namespace, [{"schedule": each} | fields for each in schedules])
+
+
+async def add_quiet_jobs(world):
+    kinds = [{}, {"overlap": "skip"}, {"overlap": "queue"}, {"delivery": "at_most_once"}]
+    return await create(
+        world,
+        "quiet",
+        [
+            {"schedule": every(world, "1s", start=START + number / 8, until=START + SECONDS)}
+            | kinds[number % 4]
+            for number in range(8)
+        ],
+    )
+
+
+def slow_down_store(world):
+    world.calm = False
+    world.faults.takes = lambda _method, rows: 0.0005 + rows / CAPACITY / 2
+
+
+def delays(world, jobs):
+    return [call.left_wall - call.fire_time for job in jobs for call in world.receiver.of(job.id)]
+
+
+def watch_scopes(world):
+    """Return a list that receives the scope of each claim request."""
+    scopes, asked = [], world.store_asked
+
+    def note(process, method, args):
+        if method == "claim":
+            scopes.append(args[0].scope)
+        asked(process, method, args)
+
+    world.store_asked = note
+    return scopes
+
+
+@pytest.mark.parametrize(
+    "fields", [{}, pytest.param({"delivery": "at_most_once"}, marks=pytest.mark.exhaustive)]
+)
+def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_results(fields):
+    async def story(world):
+        node = world.start_node(horizon=200, max_held=800)
+        await world.sleep(0.1)
+        busy = await add_load(world, "busy", 1.5 * CAPACITY, **fields)
+        quiet = await add_quiet_jobs(world)
+        retry = {"initial": "1s", "jitter": 0}
+        manual, flaky = await create(
+            world,
+            "quiet",
+            [
+                {"schedule": at(world, 3_600)},
+                {"name": "flaky", "schedule": at(world, START + 3), "retry": retry},
+            ],
+        )
+        world.receiver.by_job["flaky"] = lambda claim: OK if claim.execution.attempts else BUSY
+        slow_down_store(world)
+        await world.sleep(START + 3)
+        executions = node.executions.with_scope(CallerScope(namespace="quiet"))
+        for _ in range(4):
+            await node.ask(lambda: executions.trigger(manual.id, {}))
+            await world.sleep(0.4)
+        (new,) = await create(world, "quiet", [{"schedule": at(world, 0.15)}])
+        await world.sleep(0.7)
+        assert max(delays(world, busy)) > 1_000
+        late = delays(world, [*quiet, new])
+        assert len(late) == 8 * SECONDS + 2
+        assert max(late) < 100
+        # A trigger first waits for its own commit.
+        assert [late < 150 for late in delays(world, [manual])] == [True] * 4
+        first, second = world.receiver.of(flaky.id)
+        assert second.left_at - first.ended_at < 1.1
+        for job in quiet:
+            for call in world.receiver.of(job.id):
+                stored, _ = world.history[call.execution_id][-1]
+                assert stored.at - call.ended_at < 0.2
+        await asyncio.sleep(8)
+        assert not node.engine.dispatcher.yielding
+
+    World().run(story)
+
+
+def test_another_namespace_gets_slots_at_a_target_that_one_keeps_busy():
+    async def story(world):
+        world.start_node(max_per_lane=32)
+        await world.sleep(0.1)
+        busy = await add_load(world, "busy", 160)
+        quiet = await add_quiet_jobs(world)
+        world.calm = False
+        world.receiver.script = lambda claim: (
+            Behaviour(takes=0.5) if claim.job.namespace == "busy" else OK
+        )
+        await world.sleep(START + 1.5)
+        settled = world.now()
+        await world.sleep(SECONDS)
+        assert max(delays(world, busy)) > 1_000
+        calls = [call for job in quiet for call in world.receiver.of(job.id)]
+        assert len(calls) == 8 * SECONDS + 1
+        assert (
+            max(call.left_wall - call.fire_time for call in calls if call.fire_time > settled) < 100
+        )
+
+    World().run(story)
+
+
+def test_two_namespaces_that_are_behind_share_the_node_evenly():
+    async def story(world):
+        world.start_node(horizon=200, max_held=800)
+        await world.sleep(0.1)
+        jobs = [
+            *await add_load(world, "large", 2 * CAPACITY),
+            *await add_load(world, "small", 0.7 * CAPACITY),
+        ]
+        quiet = await add_quiet_jobs(world)
+        slow_down_store(world)
+        await world.sleep(START + 2)
+        first = len(world.receiver.calls)
+        await world.sleep(SECONDS - 2)
+        namespaces = {job.id: job.namespace for job in jobs}
+        calls = Counter(namespaces.get(call.job_id) for call in world.receiver.calls[first:])
+        assert 0.75 < calls["small"] / calls["large"] < 1.25
+        assert sorted(delays(world, quiet))[-3] < 100
+
+    World().run(story, settle=False)
+
+
+@pytest.mark.parametrize(("rate", "others"), [(0.2 * CAPACITY, True), (1.5 * CAPACITY, False)])
+def test_no_claim_is_added_without_a_backlog_or_without_another_namespace(rate, others):
+    async def story(world):
+        world.start_node(horizon=200)
+        await world.sleep(0.1)
+        await add_load(world, "busy", rate)
+        if others:
+            await add_quiet_jobs(world)
+        scopes = watch_scopes(world)
+        slow_down_store(world)
+        await world.sleep(START + 2)
+        assert set(scopes) == {None}
+
+    World().run(story, settle=False)
