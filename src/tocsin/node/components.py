@@ -8,6 +8,7 @@ from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
+from tocsin.domain.components.saturation import describe_saturation
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.engine import Engine
@@ -60,6 +61,7 @@ def add_checks(
     watcher.node_checks += [
         lambda _: refused_rules,
         partial(_check_recorder, engine, settings),
+        partial(_check_saturation, engine, settings),
         partial(_check_retention, engine),
         partial(_check_sqs_inputs, engine, out),
         lambda _: check_secrets(settings, out.vault.external, out.vault.undecryptable),
@@ -107,6 +109,12 @@ def _check_recorder(engine: Engine, settings: Settings, _now: Millis) -> Iterato
             "reported. Run `tocsin doctor`, and look for the error in the node's log. "
             "Restart the node only as a last resort: that loses the results, and may repeat runs.",
         )
+
+
+def _check_saturation(engine: Engine, settings: Settings, _now: Millis) -> list[Problem]:
+    if (saturation := engine.dispatcher.backlog.saturation) is None:
+        return []
+    return describe_saturation(settings.node_name, saturation.lag, saturation.namespaces)
 
 
 def _check_retention(engine: Engine, _now: Millis) -> Iterator[Problem]:

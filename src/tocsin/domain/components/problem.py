@@ -32,6 +32,11 @@ class Problem(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Set by a check to end an open problem without a recovery, as for a removed component."""
 
     @property
+    def concerns_installation(self) -> bool:
+        """Whether the operator must see it, whichever namespace it alerts."""
+        return self.namespace is None or self.kind == NODE_SATURATED.name
+
+    @property
     def id(self) -> str:
         """The id of the problem in incidents, which is the same on every node."""
         return str(uuid5(_ID_SPACE, f"{self.kind}/{self.namespace or ''}/{self.name}"))
@@ -108,6 +113,7 @@ SECRET_UNREADABLE = _register("secret_unreadable", "secret", critical=False, aft
 SQS_INPUT_FAILING = _register("sqs_input_failing", "queue", critical=True, after=MINUTE)
 RETENTION_FAILING = _register("retention_failing", "retention", critical=False, after=5 * MINUTE)
 RECORDER_STUCK = _register("recorder_stuck", "recorder", critical=True, after=MINUTE // 2)
+NODE_SATURATED = _register("node_saturated", "node", critical=True)
 DELIVERY_REFUSED = _register("delivery_refused", "hook", critical=True)
 DELIVERY_INVALID = _register("delivery_invalid", "hook", critical=False)
 SSO_RULE_REFUSED = _register("sso_rule_refused", "sso", critical=True)

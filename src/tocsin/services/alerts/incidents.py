@@ -180,7 +180,7 @@ class IncidentService(AuditedService[_Store]):
             one
             for one in stored.problems
             if one.namespace == scope.namespace
-            or (of_installation and one.problem.namespace is None)
+            or (of_installation and one.problem.concerns_installation)
             if scope.grant.allows_tags(one.subject_info().tags)
         )
         return sorted(visible, key=lambda one: not one.problem.critical)
