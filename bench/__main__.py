@@ -27,6 +27,7 @@ from bench import (
     kinds,
     kubernetes,
     lateness,
+    overload,
     periods,
     profiles,
     rehearsal,
@@ -76,6 +77,8 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-dependencies": (partial(dependencies.run, postgres=True), "the same on PostgreSQL"),
     "fairness": (fairness.run, "lone jobs beside a burst of 100,000 to 200 hosts"),
     "pg-fairness": (fairness.on_postgres, "the same on PostgreSQL"),
+    "overload": (overload.run, "another namespace beside 1.5 times the sustainable --rate"),
+    "pg-overload": (overload.on_postgres, "the same on PostgreSQL"),
     "heavy": (heavy.run, "a quiet namespace beside another's most expensive requests, in 1 GiB"),
     "pg-heavy": (partial(heavy.run, postgres=True), "the same on PostgreSQL"),
     **{
