@@ -73,12 +73,11 @@ async def job_at_its_limit(site):
 def test_other_backlogs_are_no_saturation(load):
     async def story(site):
         await load(site)
-        waiting = []
         for _ in range(17):
             await sleep(10)
-            waiting.append(site.node().engine.dispatcher.unstarted_count)
             assert await site.problems() == []
-        assert max(waiting) > 0
+        runs = await site.api("GET", "/executions?state=succeeded&limit=200", namespace="shop")
+        assert max(run["lateness_ms"] for run in runs["items"]) > 50_000
 
     simulate(
         story,
