@@ -202,8 +202,7 @@ class DueClaimLoop(ClaimLoop):
         super().notify_due(due_at)
 
     def _gathering_time(self, now: Millis) -> Millis:
-        dispatcher = self._claimer.dispatcher
-        if dispatcher.is_contended and dispatcher.backlog.is_bottleneck:
+        if self._claimer.dispatcher.is_contended:
             return YIELDING_STEP
         return super()._gathering_time(now)
 
