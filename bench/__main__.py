@@ -27,6 +27,7 @@ from bench import (
     kinds,
     kubernetes,
     lateness,
+    layouts,
     overload,
     periods,
     profiles,
@@ -34,7 +35,9 @@ from bench import (
     reliability,
     runners,
     scaling,
+    sharing,
     simple_targets,
+    soak,
     sources,
     sustained,
     takeover,
@@ -97,6 +100,11 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
         f"pg-{name}": (partial(sustained.run, name=name, postgres=True), "the same on PostgreSQL")
         for name in sustained.WORKLOADS
     },
+    "soak": (soak.run, "an hour of mixed jobs at half their sustainable rate, with retention"),
+    "pg-soak": (partial(soak.run, postgres=True), "the same on PostgreSQL"),
+    "pg-sharing": (sharing.run, "each of four nodes' share of the calls, and the database's CPU"),
+    "layouts": (layouts.run, "prototypes of other tables for executions, in plain SQL"),
+    "pg-layouts": (partial(layouts.run, postgres=True), "the same on PostgreSQL"),
     "age": (growth.age, "400 days of history against one: idle, the UI's requests, fires"),
     "pg-age": (partial(growth.age, postgres=True), "the same on PostgreSQL"),
     "active-jobs": (growth.active_jobs, "CPU per fire of 1,000,000 recurring jobs against 1,000"),
@@ -134,7 +142,9 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
 ASKED_FOR = frozenset(
     name
     for name in WORKLOADS
-    if name.removeprefix("pg-").startswith(("profile", "versions", "sustained", "age"))
+    if name.removeprefix("pg-").startswith(
+        ("profile", "versions", "sustained", "age", "layouts", "soak")
+    )
 )
 """These do not run by default: they take long, inspect a process or need another version."""
 

@@ -16,6 +16,7 @@ from bench.report import Figure, Figures, percentile
 
 RATE = 1_500
 POOLS = 10
+DOWN_ONE_IN = 50
 WARM_UP = 10
 """Seconds until each job has run once, and those that fail are down."""
 
@@ -42,7 +43,7 @@ def _down(one_in: int) -> Callable[[int, Definition], Definition]:
         if number % one_in:
             return job
         origin = "/".join(job["target"]["url"].split("/")[:3])
-        return job | {"target": job["target"] | {"url": f"{origin}{FAILING_PATH}{number}"}}
+        return job | {"target": job["target"] | {"url": f"{origin}{FAILING_PATH}?job={number}"}}
 
     return change
 
@@ -50,11 +51,20 @@ def _down(one_in: int) -> Callable[[int, Definition], Definition]:
 KINDS = {
     "plain": Kind(lambda _, job: job),
     "overlap: skip": Kind(lambda _, job: job | {"overlap": "skip"}, 1.5),
-    "in a pool": Kind(lambda number, job: job | {"pool": f"pool-{number % POOLS}"}, 1.5),
+    "in a pool": Kind(lambda number, job: job | {"pool": f"pool-{number // 10 % POOLS}"}, 1.5),
     "half are children": Kind(_child, 1.5),
-    "2 % of jobs down": Kind(_down(50), 1.2),
+    "2 % of jobs down": Kind(_down(DOWN_ONE_IN), 1.2),
     "half down": Kind(_down(2)),
 }
+
+
+def _mix(number: int, job: Definition) -> Definition:
+    name = {0: "2 % of jobs down", 2: "overlap: skip", 3: "in a pool", 5: "half are children"}
+    return KINDS[name.get(number % 10, "plain")].change(number, job)
+
+
+MIXED = Kind(_mix)
+"""A tenth each has an overlap policy, a pool or a parent, and 2 % are down."""
 
 
 def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
@@ -81,11 +91,16 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
 
 
 def create(cluster: Cluster, receiver: AnyReceiver, kind: Kind, rate: int, seconds: int) -> Steady:
-    """Create the jobs of a kind, and return their load."""
+    """Create the jobs of a kind, and return their load after the warm-up."""
+    create_jobs(cluster, receiver, kind, Steady(rate=rate, start=now_ms(), seconds=seconds))
+    return Steady(rate=rate, start=now_ms() + 1_000 * WARM_UP, seconds=seconds)
+
+
+def create_jobs(cluster: Cluster, receiver: AnyReceiver, kind: Kind, load: Steady) -> None:
+    """Create the jobs of a kind that make a load, and their pools."""
     for number in range(POOLS):
         pool = cluster.first.client.put(f"/api/v1/pools/pool-{number}", json={"concurrency": 100})
         pool.raise_for_status()
-    load = Steady(rate=rate, start=now_ms(), seconds=seconds)
     jobs = [
         {
             "name": f"job-{number}",
@@ -96,7 +111,6 @@ def create(cluster: Cluster, receiver: AnyReceiver, kind: Kind, rate: int, secon
     ]
     changed = [kind.change(number, job) for number, job in enumerate(jobs)]
     cluster.create(sorted(changed, key=lambda job: "after" in job))
-    return Steady(rate=rate, start=now_ms() + 1_000 * WARM_UP, seconds=seconds)
 
 
 def measure(cluster: Cluster, receiver: AnyReceiver, load: Steady) -> tuple[float, float]:
