@@ -9,6 +9,7 @@ connection on PostgreSQL.
 import asyncio
 from collections.abc import Callable
 from dataclasses import replace
+from zlib import crc32
 
 from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
@@ -259,6 +260,7 @@ class PrefetchLoop(ClaimLoop):
         self._exact = exact
         self._was_empty = False
         """Whether the last claim was empty and the next work can be claimed ahead."""
+        self._has_claimed = False
 
     @property
     def _lookahead_ms(self) -> Millis:
@@ -284,6 +286,7 @@ class PrefetchLoop(ClaimLoop):
                 now, ahead=ahead, exact=slots, busy_lanes=saturated, turns=self._turns
             )
             claimed = result.claimed
+            self._has_claimed = bool(claimed.claims)
             self._was_empty = not claimed.claims and claimed.wake_at != claimed.exact_at
             if slots:
                 claimed = self._forward_to_due_loop(now, result)
@@ -295,6 +298,11 @@ class PrefetchLoop(ClaimLoop):
         if self._was_empty and wake_at is not None and wake_at - self._lookahead_ms > now:
             # After an idle period, claim as early as possible, in case a burst follows.
             return min(poll_at, wake_at - self._lookahead_ms)
+        if self._has_claimed:
+            # A node claims what has come into reach since any node's last poll. At equal
+            # intervals, the one that follows the longest gap would always get the most.
+            early = crc32(f"{self._lease.incarnation}{now}".encode()) % (self._poll // 2)
+            return min(poll_at, now + self._poll - early)
         return poll_at
 
     def _forward_to_due_loop(self, now: Millis, result: ClaimOutcome) -> ClaimResult:
