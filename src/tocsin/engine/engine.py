@@ -242,7 +242,11 @@ class Engine:
         self._maintenance = [*self._maintenance_tasks(), *also]
         if on_forecast is not None:
             forecast = FireForecaster(
-                store=store, listener=on_forecast, next_due=claimer.next_due, options=options
+                store=store,
+                listener=on_forecast,
+                next_due=claimer.next_due,
+                load=lambda: self.dispatcher.pace.load,
+                options=options,
             )
             self._maintenance.append(
                 MaintenanceTask(name="forecast", has_work=forecast.has_work, step=forecast.step)

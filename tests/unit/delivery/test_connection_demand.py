@@ -4,6 +4,8 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any, cast
 
+import pytest
+
 from tests.support.build import NOW, SECOND, job
 from tests.support.engine_lab import ManualClock
 from tocsin.delivery.connection_demand import SMALL_BURST, ConnectionDemand
@@ -118,6 +120,7 @@ async def test_the_store_is_asked_only_while_something_is_due_soon() -> None:
         store=cast("Any", Store()),
         listener=Requested().source.preconnect_upcoming,
         next_due=lambda: secure.due_at if fires else None,
+        load=lambda: 0,
         options=EngineOptions(node_name="a"),
     )
     assert not forecast.has_work(PendingWork(), NOW - 6 * SECOND)
@@ -129,3 +132,21 @@ async def test_the_store_is_asked_only_while_something_is_due_soon() -> None:
     assert not forecast.has_work(PendingWork(), NOW + 2 * SECOND)
     await forecast.step(NOW + 10 * SECOND)
     assert skipped == [set(), {plain.lane}, set()]
+
+
+@pytest.mark.parametrize(("load", "pause"), [(100, SECOND), (300, 3 * SECOND), (7_000, 5 * SECOND)])
+async def test_a_busy_node_renews_its_forecast_later_even_if_few_fires_are_of_use(load, pause):
+    class Store:
+        async def upcoming_fires(self, **_):
+            return []
+
+    forecast = FireForecaster(
+        store=Store(),
+        listener=Requested().source.preconnect_upcoming,
+        next_due=lambda: NOW,
+        load=lambda: load,
+        options=EngineOptions(node_name="a"),
+    )
+    await forecast.step(NOW)
+    assert not forecast.has_work(PendingWork(), NOW + pause - 1)
+    assert forecast.has_work(PendingWork(), NOW + pause)

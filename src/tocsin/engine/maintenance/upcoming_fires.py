@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import TypeAlias
 
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.engine.options import EngineOptions
 from tocsin.store.port import MaintenanceStore
 from tocsin.store.port.maintenance import PendingWork, UpcomingFire
@@ -28,11 +28,14 @@ class FireForecaster:
         store: MaintenanceStore,
         listener: ForecastListener,
         next_due: Callable[[], Millis | None],
+        load: Callable[[], int],
         options: EngineOptions,
     ) -> None:
+        """``load`` returns how many runs a second this node claims."""
         self._store = store
         self._listener = listener
         self._next_due = next_due
+        self._load = load
         self._lead = options.connect_ahead
         self._per_lane = options.max_per_lane
         # More than can start at once, because several origins may share a lane.
@@ -64,6 +67,6 @@ class FireForecaster:
         used = self._listener(fires)
         self._in_use = bool(used)
         self._ignored |= dict.fromkeys({fire.lane for fire in fires} - used, now)
-        self._paused = range(
-            now, now + min(self._lead // 2, 1_000 * len(fires) // FIRES_PER_SECOND)
-        )
+        # The store also examines the timers that it leaves out.
+        examined = max(len(fires), self._load() * self._lead // SECOND)
+        self._paused = range(now, now + min(self._lead // 2, SECOND * examined // FIRES_PER_SECOND))
