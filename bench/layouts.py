@@ -21,6 +21,7 @@ from bench.report import Figure, Figures
 from tocsin.store.sqlite.checkpoints import CHECKPOINT_PAGES
 from tocsin.store.sqlite.engine import WRITER_CACHE_KIB
 
+RATE = 3_000
 BATCH = 250
 EARLIER_RUNS = 50
 RECENT_RUNS = 6
@@ -69,12 +70,17 @@ _MOVE = (
 )
 
 _INDEX_TABLES = (
-    "CREATE TABLE recent (job_id {id}, id {id}, PRIMARY KEY (job_id, id)) {clustered}",
+    # By job alone, a minute's runs would fill so many pages that each fire again wrote one.
+    "CREATE TABLE recent (second integer, job_id {id}, id {id}, "
+    "PRIMARY KEY (second, job_id, id)) {clustered}",
     "CREATE TABLE older (job_id {id}, id {id}, PRIMARY KEY (job_id, id)) {clustered}",
     "INSERT INTO older SELECT job_id, id FROM runs ORDER BY job_id, id",
 )
-_NOTE = f"INSERT INTO recent SELECT job_id, id {_BATCH}"
-_MERGE = ("INSERT INTO older SELECT * FROM recent ORDER BY job_id, id", "DELETE FROM recent")
+_NOTE = f"INSERT INTO recent SELECT n / {RATE}, job_id, id {_BATCH}"
+_MERGE = (
+    "INSERT INTO older SELECT job_id, id FROM recent ORDER BY job_id, id",
+    "DELETE FROM recent",
+)
 
 LAYOUTS = {
     "today": Layout(
