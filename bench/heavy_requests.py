@@ -132,7 +132,7 @@ def phases(
     def family(name: str, count: int, **fields: object) -> Sequence[Request]:
         children = jobs(count, name, schedule=None, after=[name], **fields)
         last = {**jobs(1_000, name)[0], "after": [job["name"] for job in children[:20]]}
-        size = 10_000 if not fields else 100
+        size = 20 if fields else 10_000
         return [
             _request(
                 "a parent", "PUT", f"/jobs/{name}", {"schedule": YEARLY, "target": {"url": url}}

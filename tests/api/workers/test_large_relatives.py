@@ -18,8 +18,7 @@ DECODED = 6_000 * 64
 @pytest.fixture
 async def family(api, monkeypatch):
     """A root with large children. The limits are as much smaller than real as the definitions."""
-    for module in ("store.sql.dependencies.followers", "services.jobs.followers"):
-        monkeypatch.setattr(f"tocsin.{module}.BYTES_PER_READ", 15_000)
+    monkeypatch.setattr("tocsin.store.sql.dependencies.followers.BYTES_PER_READ", 15_000)
     monkeypatch.setattr("tocsin.store.sql.dependencies.store.MAX_FOLLOW_COST", 15_000)
     monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", 3)
     await api.ask("PUT", f"{API}/calendars/office", status=201, json={})
@@ -41,6 +40,7 @@ async def family(api, monkeypatch):
         ("PATCH", "jobs/last", {"after": ["join"]}),
         ("GET", "jobs/root/dependencies", None),
         ("GET", "jobs/join/dependencies", None),
+        ("GET", "jobs/root/periods:grid", None),
         ("PUT", "pools/db", {"concurrency": 2}),
     ],
 )

@@ -8,7 +8,7 @@ from tests.support.drive import add
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
-from tocsin.domain.targets.http import BodyKind, HttpTarget
+from tocsin.domain.targets.http import BearerAuth, BodyKind, HttpTarget
 from tocsin.services.jobs.followers import FollowerWalk
 
 
@@ -78,6 +78,7 @@ async def test_the_followers_that_a_success_starts_are_found_without_the_others(
 async def test_an_outline_lacks_only_what_a_call_sends(store, kind, text):
     body = {str: "x" * 20_000 + text, list: [*[[]] * 500, text], dict: {"a": [[]] * 500, "b": text}}
     target = HttpTarget(url="https://example.com/", body_kind=BodyKind.JSON, body=body[kind])
+    target = replace(target, auth=BearerAuth(token="x" * 5_000 + text))
     full = job("heir", after=(Parent(name="root"),), tags=("a",), metadata={"a": 1})
     full = replace(full, spec=replace(full.spec, target=target))
     await add(store, job("root"), full)
@@ -85,7 +86,7 @@ async def test_an_outline_lacks_only_what_a_call_sends(store, kind, text):
     assert list(found.values()) == [found["heir"]] * 2
     outline = found["heir"].spec
     assert replace(outline, target=target, metadata={"a": 1}) == full.spec
-    assert replace(outline.target, body=target.body) == target
+    assert replace(outline.target, body=target.body, auth=target.auth) == target
     assert (type(outline.target.body), outline.target.uses_since) == (kind, "since" in text)
-    assert len(str(outline.target.body)) < 4_200 if kind is str else len(outline.target.body) <= 1
+    assert len(str(outline.target.body)) < 4_200 if kind is str else len(outline.target.body) <= 2
     assert await store.find_outlines("other", ["heir", full.id]) == {}

@@ -9,7 +9,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.services.common.pacing import cooperatively
 from tocsin.store.port import ChildReader, JobStore
 from tocsin.store.port.dependencies import FollowerCursor
-from tocsin.store.port.write_cost import BYTES_PER_READ, JOBS_PER_READ, divide_by_cost
+from tocsin.store.port.write_cost import JOBS_PER_READ
 
 T = TypeVar("T")
 
@@ -45,11 +45,11 @@ class FollowerWalk(Generic[T]):
                 yield follower, passed
 
 
-async def stream_jobs(store: JobStore, namespace: str, names: Sequence[str]) -> AsyncIterator[Job]:
-    """Yield the jobs that have some names."""
+async def stream_outlines(
+    store: JobStore, namespace: str, names: Sequence[str]
+) -> AsyncIterator[Job]:
+    """Yield the outlines of the jobs that have some names."""
     for start in range(0, len(names), JOBS_PER_READ):
-        some = names[start : start + JOBS_PER_READ]
-        sizes = dict.fromkeys(some, 0) | await store.measure_jobs(namespace, some)
-        for part in divide_by_cost(some, sizes.__getitem__, BYTES_PER_READ):
-            async for job in cooperatively((await store.find_jobs(namespace, part)).values()):
-                yield job
+        found = await store.find_outlines(namespace, names[start : start + JOBS_PER_READ])
+        async for job in cooperatively(found.values()):
+            yield job

@@ -21,7 +21,7 @@ from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.jobs.followers import FollowerWalk, stream_jobs
+from tocsin.services.jobs.followers import FollowerWalk, stream_outlines
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import may_maintain
 from tocsin.store.port import (
@@ -187,7 +187,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
 
     def _load_jobs(self, users: Sequence[ResourceUser]) -> AsyncIterator[Job]:
         names = [user.name for user in users if user.kind == JOB]
-        return stream_jobs(self._store, self._scope.namespace, names)
+        return stream_outlines(self._store, self._scope.namespace, names)
 
     def _limit_error(self, field: str, job: Job, cause: str) -> InvalidInput:
         subject = _mention(self._scope, job)

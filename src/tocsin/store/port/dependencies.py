@@ -52,7 +52,7 @@ class ChildReader(Protocol):
     async def list_followers(
         self, origin: Job | Monitor, cursor: FollowerCursor, *, unscheduled: bool = False
     ) -> tuple[Sequence[Follower], FollowerCursor | None]:
-        """List as many children as fit into one read, and the cursor for the rest.
+        """List the outlines of as many children as fit into one read, and the next cursor.
 
         Below the ``origin`` of a change, these are only the jobs that inherit their schedule.
         Unreadable jobs are left out. With ``unscheduled``, only jobs without a schedule are read,

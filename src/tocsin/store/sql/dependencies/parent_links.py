@@ -19,12 +19,12 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule.previous_time import newest_at_or_before
-from tocsin.store.port.write_cost import JOBS_PER_READ
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import is_id, sorted_chunks
+from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
 from tocsin.store.sql.dependencies.work import has_children
+from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
 from tocsin.store.sql.monitors.rows import try_decode_monitor
@@ -93,9 +93,7 @@ class ParentLinks:
 
     def load_jobs(self, ids: Iterable[str]) -> dict[str, Job]:
         """Load the outlines of jobs by id, omitting unreadable ones."""
-        parts = sorted_chunks(filter(is_id, ids), JOBS_PER_READ)
-        rows = (row for part in parts for row in self._statements.load_jobs(self._conn, part))
-        return self._cache.decode_rows(rows, outlines=True)
+        return load_job_outlines(self._conn, self._statements, self._cache, ids)
 
     def load(self, job_ids: Iterable[str]) -> dict[str, list[LinkedParent]]:
         """Load the parents of jobs, in the order of ``after``. Jobs without any are omitted."""

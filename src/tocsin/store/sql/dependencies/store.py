@@ -85,7 +85,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
     ) -> tuple[Sequence[Follower], FollowerCursor | None]:
         is_direct = cursor.parent_id == origin.id
         rows, rest = list_follower_rows(conn, cursor, is_direct=is_direct, unscheduled=unscheduled)
-        found = load_jobs_by_id(conn, self._statements, self._cache, (row.id for row in rows))
+        found = load_outlines(conn, self._cache, (row.id for row in rows))
         followers = [
             Follower(found[row.id], row.position, row.has_children)
             for row in rows

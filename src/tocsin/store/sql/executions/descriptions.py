@@ -13,8 +13,9 @@ from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.registry import UnknownTarget
+from tocsin.store.port.write_cost import JOBS_PER_READ
 from tocsin.store.sql.claims.held_executions import try_decode_execution
-from tocsin.store.sql.common.ids import id_chunks
+from tocsin.store.sql.common.ids import id_chunks, is_id, sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_last_attempts
 from tocsin.store.sql.executions.output import read_output_end
@@ -37,6 +38,15 @@ def load_jobs_by_id(
     return cache.decode_rows(rows)
 
 
+def load_job_outlines(
+    conn: Connection, statements: Statements, cache: JobCache, ids: Iterable[str]
+) -> dict[str, Job]:
+    """Like ``load_jobs_by_id``, for outlines."""
+    parts = sorted_chunks(filter(is_id, ids), JOBS_PER_READ)
+    rows = (row for part in parts for row in statements.load_jobs(conn, part))
+    return cache.decode_rows(rows, outlines=True)
+
+
 class AttemptDescriber:
     """Describes the attempts of some executions, with one query for their jobs."""
 
@@ -45,7 +55,7 @@ class AttemptDescriber:
     ) -> None:
         self._conn = conn
         ids = (one.job_id for one in runs if one.attempts or one.deferred)
-        self._jobs = load_jobs_by_id(conn, statements, cache, ids)
+        self._jobs = load_job_outlines(conn, statements, cache, ids)
         self._open = load_last_attempts(conn, (one.id for one in runs if one.deferred))
 
     def find_attempt(self, execution: Execution, number: int | None = None) -> Attempt | None:

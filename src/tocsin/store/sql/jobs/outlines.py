@@ -13,6 +13,9 @@ from tocsin.store.sql.common.rows import dump_json, load_json
 MAX_FIELD_SIZE = 4_096
 """The ``decoded_size`` of a target's field that is kept whole."""
 
+MAX_MEMBERS = 4
+"""An object with so few keeps them, because ``auth`` needs its own to be decoded."""
+
 _SINCE = "{{ since }}"
 _FIELDS = msgspec.json.Decoder(dict[str, msgspec.Raw])
 
@@ -39,10 +42,14 @@ def _split(text: str) -> dict[str, str]:
         return {name: dump_json(value) for name, value in load_json(text).items()}
 
 
-def _parse_field(text: str) -> Any:
+def _parse_field(text: str, *, is_nested: bool = False) -> Any:
     """Return a small value of the same type, which has ``{{ since }}`` if the whole one has."""
     if len(text) <= MAX_FIELD_SIZE and decoded_size(text) <= MAX_FIELD_SIZE:
         return load_json(text)
+    if text.startswith("{") and not is_nested and len(members := _split(text)) <= MAX_MEMBERS:
+        return {
+            name[:100]: _parse_field(member, is_nested=True) for name, member in members.items()
+        }
     templates = find_templates(load_json(text)) if "since" in text else ()
     has_since = any(name in SINCE_NAMES for template in templates for name in template.names)
     since = [_SINCE] * has_since
