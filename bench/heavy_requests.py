@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from datetime import date, timedelta
 from typing import Any
 
 import orjson
@@ -158,6 +159,14 @@ def phases(
             _request("large jobs", "PUT", "/pools/large", {"concurrency": 2}),
         ]
 
+    def large_calendars() -> Sequence[Request]:
+        days = (date(2027, 1, 1) + timedelta(2 * number) for number in range(4_000))
+        calendar = orjson.dumps({"closed": [f"{day} {'x' * 100}" for day in days]})
+        return [
+            _request("4,000 dates", "PUT", f"/calendars/large-{number}", calendar)
+            for number in range(int(100 * scale))
+        ]
+
     def deletions() -> Sequence[Request]:
         return [
             _request("no dates", "PUT", "/calendars/unused", {}),
@@ -172,6 +181,7 @@ def phases(
     yield "large definitions", large_definitions
     yield "many children", lambda: family("wide", 30_000)
     yield "large children", large_children
+    yield "large calendars", large_calendars
     yield "deletions", deletions
     yield "every read", lambda: list(_reads(document))
     yield "every body", lambda: list(_full_bodies(document))

@@ -68,3 +68,24 @@ async def test_large_children_follow_in_turn_and_each_is_audited(family):
     while await family.store.check_dependencies(now=family.clock.now):
         pass
     assert await count_followed() == COUNT
+
+
+async def test_only_a_worker_loads_all_of_a_namespaces_calendars(api, monkeypatch):
+    list_documents, listed = api.store.list_documents, []
+
+    async def record(namespace, *kinds):
+        listed.extend(kinds)
+        return await list_documents(namespace, *kinds)
+
+    monkeypatch.setattr(api.store, "list_documents", record)
+    await api.ask("PUT", f"{API}/calendars/office", status=201, json={"description": "Head office"})
+    await api.ask("PUT", f"{API}/calendars/office?dry_run=true", json={"closed": ["2027-01-04"]})
+    await api.get(f"{API}/calendars/office")
+    await api.create(schedule=HOURLY)
+    assert "Head office" in (await api.ask("GET", f"{API}/search?q=office")).text
+    assert "calendar" not in listed
+    on_node = await api.get(f"{API}/calendars")
+    monkeypatch.setattr("tocsin.api.calendars.routes.MAX_LISTED_ON_NODE", 0)
+    assert await api.get(f"{API}/calendars") == on_node
+    monkeypatch.setattr(api.context.services.workers, "_has_room", lambda *_: False)
+    await api.ask("GET", f"{API}/calendars", status=507)

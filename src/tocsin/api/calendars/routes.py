@@ -8,10 +8,12 @@ from fastapi import FastAPI, Query, Request, Response
 from pydantic import Field
 from typing_extensions import TypedDict
 
+from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import parse_json
 from tocsin.api.http.openapi import request_docs, response_docs
+from tocsin.api.http.responses import items_json
 from tocsin.api.http.schemas import Instant, page_schema
 from tocsin.api.http.workers import respond_from_worker
 from tocsin.api.jobs.rehearsals import MAX_NAMED_JOBS, RehearsalOut
@@ -28,10 +30,14 @@ from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
 from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
 from tocsin.services.workers.workspace import Workspace
 from tocsin.store.port.documents import Document, DocumentKind
+
+MAX_LISTED_ON_NODE = 262_144
+"""The bytes of stored calendars above which a worker lists them."""
 
 EXAMPLE = {"country": "DE", "region": "BY", "closed": ["2027-12-24..2027-12-31 Winter break"]}
 
@@ -122,12 +128,19 @@ async def _render(documents: Sequence[Document]) -> list[dict[str, Any]]:
             "created_at": format_instant(one.created_at),
             "updated_at": format_instant(one.updated_at),
         }
-        for one in documents
+        async for one in cooperatively(documents)
     ]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:
     """Add the routes for calendars."""
+
+    async def divert_long_list(request: Request, name: str | None, _: bool) -> Response | None:
+        calendars = context.services.calendars.with_scope(get_caller_scope(request))
+        if name is not None or await calendars.stored_size() <= MAX_LISTED_ON_NODE:
+            return None
+        return await respond_from_worker(context, request, _list)
+
     add_document_routes(
         app,
         context,
@@ -135,6 +148,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         schemas=(CalendarIn, BusinessCalendarOut, CalendarList),
         example=EXAMPLE,
         render=_render,
+        divert=divert_long_list,
     )
 
     @app.post(
@@ -165,6 +179,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         work = partial(_refresh, name=name, dry_run=dry_run)
         return await respond_from_worker(context, request, work)
+
+
+async def _list(workspace: Workspace) -> object:
+    calendars = workspace.services.calendars.with_scope(workspace.scope)
+    return items_json(await _render(await calendars.list()), None)
 
 
 async def _rehearse(workspace: Workspace, name: str) -> dict[str, Any]:

@@ -156,7 +156,7 @@ def add_document_routes(
             return response
         data = await read_json(request, limit)
         service = scoped(request, dry_run=dry_run)
-        before = next((one for one in await service.list() if one.name == name), None)
+        before = await service.find(name)
         found, new = await service.put(name, data, match=parse_if_match(request))
         if not dry_run and before and before != found and service.may_break_users(before, found):
             await warn_of_broken_users(request, name, deleted=False)

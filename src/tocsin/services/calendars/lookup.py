@@ -1,5 +1,9 @@
 """Reading a namespace's calendars for the schedules that name them."""
 
+from collections.abc import Iterator, Mapping
+
+from typing_extensions import override
+
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
@@ -8,10 +12,29 @@ from tocsin.store.port import DocumentStore
 from tocsin.store.port.documents import DocumentKind
 
 
-async def load_calendars(store: DocumentStore, namespace: str) -> dict[str, OpenDays]:
+class _LazyDays(Mapping[str, OpenDays]):
+    """Decodes only the calendars that are used."""
+
+    def __init__(self, encoded: Mapping[str, str]) -> None:
+        self._encoded = encoded
+
+    @override
+    def __getitem__(self, name: str) -> OpenDays:
+        return decode_open_days(self._encoded[name])
+
+    @override
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._encoded)
+
+    @override
+    def __len__(self) -> int:
+        return len(self._encoded)
+
+
+async def load_calendars(store: DocumentStore, namespace: str) -> Mapping[str, OpenDays]:
     """Return the days of a namespace's calendars by name."""
-    stored = await store.list_documents(namespace, DocumentKind.CALENDAR)
-    return {one.name: decode_open_days(str(one.data["open_days"])) for one in stored}
+    stored = await store.index_documents(namespace, DocumentKind.CALENDAR, "open_days")
+    return _LazyDays({name: days for (_, name), days in stored.items() if days})
 
 
 async def with_calendar(

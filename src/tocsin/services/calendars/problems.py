@@ -21,8 +21,10 @@ class CalendarCheck:
     async def __call__(self, _known: Sequence[Problem], now: Millis) -> list[Problem]:
         """Return the present problems."""
         found: list[Problem] = []
-        for document in await self._store.list_documents(None, DocumentKind.CALENDAR):
-            namespace, name = document.namespace, document.name
+        for namespace, name in await self._store.index_documents(None, DocumentKind.CALENDAR):
+            document = await self._store.get_document(namespace, DocumentKind.CALENDAR, name)
+            if document is None:
+                continue
             calendar = calendar_from_json(document.data)
             found += check_calendar(name, calendar, now, namespace=namespace)
             if document.version == 1 or self._checked.get((namespace, name)) == document.updated_at:

@@ -74,6 +74,10 @@ class CalendarService(DocumentService[_Store]):
         self._checks_users = True
         self._offload = offload
 
+    async def stored_size(self) -> int:
+        """Return roughly the bytes of the namespace's calendars."""
+        return await self._store.measure_documents(self._scope.namespace, self.kind)
+
     def with_offload(self, offload: Offload) -> Self:
         """Return a copy that reads files and looks up holidays elsewhere."""
         service = copy(self)
@@ -100,7 +104,7 @@ class CalendarService(DocumentService[_Store]):
     async def rehearse(self, name: str, data: object) -> CalendarChange:
         """Return what saving would change, or raise its errors. This is work for a worker."""
         require_name(name, "name")
-        before = next((one for one in await self.list() if one.name == name), None)
+        before = await self.find(name)
         after, imported = await self._read(name, data, before)
         namespace = self._scope.namespace
         users = await self._store.find_users(namespace, self.kind, name)

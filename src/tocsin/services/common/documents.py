@@ -78,12 +78,15 @@ class DocumentService(AuditedService[StoreT_co], ABC):
         """List the namespace's documents, ordered by name."""
         return await self._store.list_documents(self._scope.namespace, self.kind)
 
+    async def find(self, name: str) -> Document | None:
+        """Return a configuration document by name, if there is one."""
+        return await self._store.get_document(self._scope.namespace, self.kind, name)
+
     async def get(self, name: str) -> Document:
         """Return a configuration document by name; raises ``NotFound`` if there is none."""
-        for document in await self.list():
-            if document.name == name:
-                return document
-        raise NotFound(f"there is no {self.kind} {name[:100]!r}")
+        if (document := await self.find(name)) is None:
+            raise NotFound(f"there is no {self.kind} {name[:100]!r}")
+        return document
 
     async def create(self, data: object) -> Document:
         """Create a configuration document under the ``name`` in ``data``.
@@ -118,13 +121,12 @@ class DocumentService(AuditedService[StoreT_co], ABC):
             message = f"differs from the name in the path; send {name!r} or leave it out"
             raise InvalidInput.of("name", message, "conflict")
         for _ in range(MAX_ATTEMPTS):
-            existing = {document.name: document for document in await self.list()}
-            before = existing.get(name)
+            before = await self.find(name)
             require_version(match, name, None if before is None else before.version)
             if before is not None and only_new:
                 message = f"a {self.kind} named {name!r} already exists; choose another name"
                 raise InvalidInput.of("name", message, "name_taken")
-            if before is None and len(existing) >= MAX_DOCUMENTS:
+            if before is None and await self._count() >= MAX_DOCUMENTS:
                 raise CapacityExceeded(
                     f"the limit of {MAX_DOCUMENTS:,} is reached; delete some", limit=f"{self.kind}s"
                 )
@@ -167,6 +169,9 @@ class DocumentService(AuditedService[StoreT_co], ABC):
                 await indirect.save_rest(self._store)
                 return after, before is None
         raise Conflict(f"{name!r} is being edited concurrently; try again")
+
+    async def _count(self) -> int:
+        return len(await self._store.index_documents(self._scope.namespace, self.kind))
 
     async def _review_users(self, before: Document, after: Document) -> IndirectAudit:  # noqa: ARG002
         """Check what an update changes in other resources, and return their audit entries."""

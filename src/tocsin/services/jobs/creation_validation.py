@@ -176,7 +176,7 @@ class CreationValidator(ScopedService):
             guard = await UpgradeGuard.load(self._store, self._now())
         credentials = None
         pools: set[str] | None = None
-        calendars: dict[str, OpenDays] = {}
+        calendars: Mapping[str, OpenDays] = {}
         channels: Sequence[Document] = ()
         if named := named_parents(items):
             parents = parents or ParentFinder(self._store, self._scope)

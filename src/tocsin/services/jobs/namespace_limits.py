@@ -144,6 +144,10 @@ class LimitService(DocumentService[_Store]):
         """List the limits of the namespaces that the caller can access."""
         return [one for one in await super().list() if self._scope.grant.allows_namespace(one.name)]
 
+    @override
+    async def find(self, name: str) -> Document | None:
+        return await super().find(name) if self._scope.grant.allows_namespace(name) else None
+
     async def count_jobs(self) -> Mapping[str, int]:
         """Return the number of jobs in each namespace that has any."""
         return (await self._store.storage_usage()).by_namespace

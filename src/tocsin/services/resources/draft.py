@@ -4,7 +4,8 @@ A plan or dry run is the real write, made by the real services on a draft. So it
 validation, and sees what it has written before.
 """
 
-from collections.abc import Callable, Iterable, Sequence
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import NoReturn, Protocol
 
@@ -88,6 +89,9 @@ class DraftStore:
         self._now = now
         self._nodes: Sequence[Node] | None = None
         self._documents: dict[DocumentKind, dict[str, Document]] = {}
+        """All documents of the kinds that were listed."""
+        self._written_documents: dict[DocumentKind, dict[str, Document | None]] = defaultdict(dict)
+        self._indexes: dict[object, Mapping[tuple[str, str], str | None]] = {}
         self.secrets: dict[str, StoredSecret | None] = {}
         """The written secrets by name; ``None`` if deleted."""
         self._jobs: dict[str, Job] = {}
@@ -167,7 +171,8 @@ class DraftStore:
         if kind not in self._documents:
             stored = await self._store.list_documents(self._namespace, kind)
             self._documents.setdefault(kind, {one.name: one for one in stored})
-        return self._documents[kind]
+        found = self._documents[kind] | self._written_documents[kind]
+        return {name: document for name, document in found.items() if document}
 
     async def list_documents(
         self, namespace: str | None, *kinds: DocumentKind
@@ -178,20 +183,47 @@ class DraftStore:
         found = [await self._documents_of(kind) for kind in sorted(kinds)]
         return [by_name[name] for by_name in found for name in sorted(by_name)]
 
+    async def get_document(self, namespace: str, kind: DocumentKind, name: str) -> Document | None:
+        """Return a document, as the draft has written it."""
+        if namespace == self._namespace:
+            if name in (written := self._written_documents[kind]):
+                return written[name]
+            if kind in self._documents:
+                return self._documents[kind].get(name)
+        return await self._store.get_document(namespace, kind, name)
+
+    async def index_documents(
+        self, namespace: str | None, kind: DocumentKind, field: str | None = None
+    ) -> Mapping[tuple[str, str], str | None]:
+        """Index the draft's documents, or the installation's."""
+        if namespace != self._namespace:
+            return await self._store.index_documents(namespace, kind, field)
+        if (kind, field) not in self._indexes:
+            self._indexes[kind, field] = await self._store.index_documents(namespace, kind, field)
+        index = dict(self._indexes[kind, field])
+        for name, document in self._written_documents[kind].items():
+            if document is None:
+                index.pop((namespace, name), None)
+            else:
+                index[namespace, name] = field and str(document.data[field])
+        return dict(sorted(index.items()))
+
     async def put_document(self, document: Document, **_: object) -> bool:
         """Save a document."""
-        (await self._documents_of(document.kind))[document.name] = document
+        self._written_documents[document.kind][document.name] = document
         return True
 
     async def delete_document(
         self,
         kind: DocumentKind,
-        namespace: str,  # noqa: ARG002
+        namespace: str,
         name: str,
         **_: object,
     ) -> bool:
         """Delete a document; return whether it existed."""
-        return (await self._documents_of(kind)).pop(name, None) is not None
+        existed = await self.get_document(namespace, kind, name) is not None
+        self._written_documents[kind][name] = None
+        return existed
 
     async def set_pool_paused(self, namespace: str, name: str, **_: object) -> None:
         """Do nothing, because no later step depends on a pool's pause."""

@@ -6,7 +6,7 @@ from typing import Protocol
 from tocsin.domain.access.permissions import ALL_NAMESPACES, Action
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.jobs.model import JobStatus
-from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, SECRET
+from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, SECRET, DocumentKind
 from tocsin.domain.search.terms import SearchHit, SearchTerm, drop_kind_terms, parse_terms, rank
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.services.common.ids import looks_like_uuid
@@ -30,6 +30,7 @@ MAX_TAGS = 1_000
 MAX_OPEN_INCIDENTS = 100
 """The newest open incidents that are found by name. Any incident is found by number."""
 
+_SMALL_KINDS = [kind for kind in CONFIGURATION_KINDS if kind is not DocumentKind.CALENDAR]
 _DETAILS = ("description", "title", "reason", "kind")
 
 
@@ -131,7 +132,12 @@ class SearchService(ScopedService):
                 name=one.name,
                 detail=next((str(one.data[key]) for key in _DETAILS if one.data.get(key)), ""),
             )
-            for one in await self._store.list_documents(None, *CONFIGURATION_KINDS)
+            for one in await self._store.list_documents(None, *_SMALL_KINDS)
+        ]
+        calendars = await self._store.index_documents(None, DocumentKind.CALENDAR, "description")
+        found += [
+            SearchHit(kind=DocumentKind.CALENDAR, namespace=namespace, name=name, detail=text or "")
+            for (namespace, name), text in calendars.items()
         ]
         found += [
             SearchHit(kind=SECRET, namespace=one.namespace, name=one.name)

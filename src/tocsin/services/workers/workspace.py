@@ -150,6 +150,13 @@ class _NodeStore:
     async def list_documents(self, namespace: str | None, *kinds: DocumentKind) -> object:
         return self._ask(_list_documents, namespace, kinds)
 
+    async def get_document(self, namespace: str, kind: DocumentKind, name: str) -> object:
+        if (
+            kind is DocumentKind.OWNER
+        ):  # Only a record can be too large for the memory that is left.
+            self._ask(_require_documents, namespace, (kind,))
+        return self._ask(_call_store, "get_document", (namespace, kind, name), {})
+
     async def get_jobs(self, ids: Sequence[str]) -> dict[str, Job]:
         return self._read_in_parts("get_jobs", list(ids))
 
@@ -247,12 +254,18 @@ async def _read_first_jobs(
     return len(keys), await _call_store(host, name, (*arguments, keys), {})
 
 
+async def _require_documents(
+    host: _Host, namespace: str | None, kinds: Sequence[DocumentKind]
+) -> None:
+    size = await host.services.factory.store.measure_documents(namespace, *kinds)
+    await _require_memory(host, DOCUMENT_COPIES * size)
+
+
 async def _list_documents(
     host: _Host, namespace: str | None, kinds: Sequence[DocumentKind]
 ) -> object:
-    store = host.services.factory.store
-    await _require_memory(host, DOCUMENT_COPIES * await store.measure_documents(namespace, *kinds))
-    return await store.list_documents(namespace, *kinds)
+    await _require_documents(host, namespace, kinds)
+    return await host.services.factory.store.list_documents(namespace, *kinds)
 
 
 async def _refresh_secrets(host: _Host, known: int) -> VaultContent | None:

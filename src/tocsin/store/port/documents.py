@@ -102,6 +102,14 @@ class DocumentStore(Protocol):
     ) -> Sequence[Document]:
         """List documents of the given kinds, ordered by kind, namespace and name."""
 
+    async def get_document(self, namespace: str, kind: DocumentKind, name: str) -> Document | None:
+        """Return a document, without loading the others of its kind."""
+
+    async def index_documents(
+        self, namespace: str | None, kind: DocumentKind, field: str | None = None
+    ) -> Mapping[tuple[str, str], str | None]:
+        """Return the namespace and name of each document, in order, with the text of one field."""
+
     async def measure_documents(self, namespace: str | None, *kinds: DocumentKind) -> int:
         """Return roughly the length of the JSON that ``list_documents`` would load."""
 

@@ -89,12 +89,14 @@ def _parse_silence(name: str, data: Mapping[str, Any]) -> Silence:
 
 
 def load_documents(
-    conn: Connection, namespace: str | None, *kinds: DocumentKind
+    conn: Connection, namespace: str | None, *kinds: DocumentKind, name: str | None = None
 ) -> Sequence[Document]:
     """Load documents of the given kinds, ordered by kind, namespace and name."""
     query = select(documents).where(documents.c.kind.in_([kind.value for kind in kinds]))
     if namespace is not None:
         query = query.where(documents.c.namespace == sanitize_text(namespace))
+    if name is not None:
+        query = query.where(documents.c.name == sanitize_text(name))
     query = query.order_by(documents.c.kind, documents.c.namespace, documents.c.name)
     return [
         Document(

@@ -34,6 +34,7 @@ from tocsin.store.sql.resources.large_documents import (
     list_text_keys,
     measure_documents,
 )
+from tocsin.store.sql.resources.lookup import get_document, index_documents
 from tocsin.store.sql.resources.rows import delete_row, put_row, request_incident_review
 from tocsin.store.sql.resources.users import (
     load_users,
@@ -47,6 +48,8 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
     """The SQL implementation of ``DocumentStore``."""
 
     list_documents = read_method(load_documents)
+    get_document = read_method(get_document)
+    index_documents = read_method(index_documents)
     measure_documents = read_method(measure_documents)
 
     @override
