@@ -74,10 +74,6 @@ class CalendarService(DocumentService[_Store]):
         self._checks_users = True
         self._offload = offload
 
-    async def stored_size(self) -> int:
-        """Return roughly the bytes of the namespace's calendars."""
-        return await self._store.measure_documents(self._scope.namespace, self.kind)
-
     def with_offload(self, offload: Offload) -> Self:
         """Return a copy that reads files and looks up holidays elsewhere."""
         service = copy(self)

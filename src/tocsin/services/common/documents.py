@@ -78,6 +78,10 @@ class DocumentService(AuditedService[StoreT_co], ABC):
         """List the namespace's documents, ordered by name."""
         return await self._store.list_documents(self._scope.namespace, self.kind)
 
+    async def stored_size(self) -> int:
+        """Return roughly the bytes that ``list`` would load."""
+        return await self._store.measure_documents(self._scope.namespace, self.kind)
+
     async def find(self, name: str) -> Document | None:
         """Return a configuration document by name, if there is one."""
         return await self._store.get_document(self._scope.namespace, self.kind, name)

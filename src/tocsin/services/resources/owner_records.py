@@ -40,10 +40,6 @@ class OwnerService(DocumentService):
         fields = validate_input(OwnerIn, data, READ_ONLY)
         return DocumentContent(data=EncodedJson(orjson.dumps({"owns": fields["owns"]}).decode()))
 
-    async def stored_size(self) -> int:
-        """Return the size of the namespace's records as JSON, without loading them."""
-        return await self._store.measure_documents(self._scope.namespace, self.kind)
-
     @override
     def audit_fields(self, document: Document) -> dict[str, Any]:
         """Return counts of the owned resources for the audit log; a list could be very long."""

@@ -11,7 +11,7 @@ MAX_WRITE_COST = 2_000
 """The ``write_cost`` of one transaction: about 50 ms."""
 
 JOBS_PER_READ = 200
-BYTES_PER_READ = 524_288
+BYTES_PER_READ = 1_048_576
 """The stored jobs that the node decodes at once. They can then take 20 times that memory."""
 
 
