@@ -144,7 +144,7 @@ async def test_no_route_names_a_hidden_job(chains):
     assert {f"{JOBS}/load/backfills", f"{JOBS}/load/periods:grid", f"{API}/incidents"} <= named
 
 
-async def test_no_route_names_a_hidden_parent(chains):
+async def test_no_route_names_a_hidden_parent(chains, monkeypatch):
     api, parents = chains.api, ["hidden-source", {"monitor": "hidden-feed"}, "extract"]
     await chains.put("jobs/extract", NIGHTLY | ETL | LOG)
     await chains.put("jobs/hidden-source", NIGHTLY | LOG)
@@ -174,6 +174,8 @@ async def test_no_route_names_a_hidden_parent(chains):
         assert f"/jobs/mine{path}" in named
     assert {"/jobs", "/export", "/incidents", f"/executions/{runs[-1]['id']}"} <= named
 
+    # The children do not follow the new names yet.
+    monkeypatch.setattr("tocsin.store.sql.dependencies.store.MAX_FOLLOW_COST", 0)
     for parent in ("jobs/hidden-source", "monitors/hidden-feed"):
         await api.ask("PATCH", f"{API}/{parent}", json={"name": "secret"})
     assert "hidden-source" in (await api.client.get(f"{API}/incidents")).text
@@ -182,6 +184,7 @@ async def test_no_route_names_a_hidden_parent(chains):
     assert "a parent, a parent and extract" in (await client.get(f"{API}/incidents")).text
     for kind, name in (("jobs", "hidden-source"), ("monitors", "hidden-feed")):
         await api.ask("PATCH", f"{API}/{kind}/secret", json={"name": name})
+    monkeypatch.undo()
 
     file = {"resources": {"jobs": [{"name": "mine", **ETL, **LOG}]}}
     planned = await client.post(f"{API}/plan", json=file)

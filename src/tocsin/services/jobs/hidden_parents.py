@@ -40,7 +40,8 @@ class _Store(JobStore, MonitorDefinitionStore, Protocol): ...
 class _Parents:
     """What a caller may know of the parents that a document names, by kind and name or id."""
 
-    def __init__(self) -> None:
+    def __init__(self, *, is_planned: bool) -> None:
+        self._is_planned = is_planned
         self.asked: dict[str, set[str]] = {JOB: set(), MONITOR: set()}
         self.visible: set[tuple[str, str]] = set()
         self.hidden_ids: dict[tuple[str, str], str] = {}
@@ -48,6 +49,12 @@ class _Parents:
     def find_hidden_id(self, kind: str, ref: str) -> str | None:
         self.asked[kind].add(ref)
         return self.hidden_ids.get((kind, ref))
+
+    def conceal_name(self, kind: str, name: str) -> str:
+        """Return an entry of ``after``. A child keeps a former name until it follows the edit."""
+        if hidden_id := self.find_hidden_id(kind, name):
+            return hidden_id
+        return name if self._is_planned or self.is_visible(kind, name) else FORMER
 
     def is_visible(self, kind: str, ref: str) -> bool:
         self.asked[kind].add(ref)
@@ -60,11 +67,14 @@ class HiddenParents(ScopedService):
     def __init__(self, store: _Store) -> None:
         self._store = store
 
-    async def conceal(self, document: T) -> T:
-        """Return JSON data without the names of hidden parents; ``document`` is not changed."""
+    async def conceal(self, document: T, *, is_planned: bool = False) -> T:
+        """Return JSON data without the names of hidden parents; ``document`` is not changed.
+
+        If it ``is_planned``, it may name parents that do not exist yet.
+        """
         if self._scope.sees_all_jobs:
             return document
-        parents = _Parents()
+        parents = _Parents(is_planned=is_planned)
         _conceal(document, parents)  # This collects the names.
         for kind, refs in parents.asked.items():
             for ref, parent in (await self._find(kind, refs)).items():
@@ -114,11 +124,11 @@ def _conceal_field(name: str, value: Any, parents: _Parents) -> Any:
 
 def _conceal_parent(parent: str | Mapping[str, Any], parents: _Parents) -> object:
     if isinstance(parent, str):
-        return parents.find_hidden_id(JOB, parent) or parent
+        return parents.conceal_name(JOB, parent)
     if MONITOR in parent:
         return {
             **parent,
-            MONITOR: parents.find_hidden_id(MONITOR, parent[MONITOR]) or parent[MONITOR],
+            MONITOR: parents.conceal_name(MONITOR, parent[MONITOR]),
         }
     kind, parent_id, name = parent["kind"], parent["id"], parent["name"]
     if parents.is_visible(kind, parent_id or name):  # An execution keeps the name that it had.

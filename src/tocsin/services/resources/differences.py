@@ -21,7 +21,7 @@ async def find_differences(
     """Compare two stored resources. The values are taken from their masked forms only."""
     old, new = handler.masked(before), handler.masked(after)
     if handler.kind == JOB:
-        old, new = await hidden.conceal([old, new])
+        old, new = await hidden.conceal(old), await hidden.conceal(new, is_planned=True)
     return list(_compare("", (handler.compared(before), handler.compared(after)), (old, new)))
 
 
