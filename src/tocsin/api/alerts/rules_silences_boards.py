@@ -18,6 +18,7 @@ from tocsin.api.alerts.schemas import (
 from tocsin.api.context import ApiContext
 from tocsin.api.resources.documents import add_document_routes, document_json
 from tocsin.services.alerts.schemas import BoardIn, RuleIn, SilenceIn
+from tocsin.services.common.pacing import cooperatively
 from tocsin.store.port.documents import Document, DocumentKind
 
 
@@ -31,7 +32,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         ]
 
     async def render_silences(documents: Sequence[Document]) -> list[dict[str, Any]]:
-        return [silence_json(document, context.now()) for document in documents]
+        return [
+            silence_json(document, context.now()) async for document in cooperatively(documents)
+        ]
 
     async def render_boards(documents: Sequence[Document]) -> list[dict[str, Any]]:
         return [

@@ -1,5 +1,6 @@
 """Per-monitor Prometheus metrics."""
 
+import asyncio
 from collections.abc import Iterable, Sequence
 
 from fastapi import FastAPI, Request, Response
@@ -38,7 +39,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         monitors = context.services.monitors.with_scope(get_caller_scope(request))
         query = MonitorQuery(sort=MonitorSort.HEALTH, limit=MAX_MONITORS, now=context.now())
         page = await monitors.page(query)
-        return MetricsText(render_families(monitor_gauges(page.items, context.now())))
+        now = context.now()
+        return MetricsText(
+            await asyncio.to_thread(lambda: render_families(monitor_gauges(page.items, now)))
+        )
 
 
 def monitor_gauges(monitors: Iterable[MonitorWithState], now: int) -> Sequence[Metric]:

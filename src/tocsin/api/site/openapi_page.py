@@ -1,6 +1,8 @@
 """Routes for the OpenAPI document and Swagger UI, served from bundled files without a CDN."""
 
+import asyncio
 from functools import cache
+from typing import Any
 
 from fastapi import FastAPI, Response
 from swagger_ui_bundle import swagger_ui_path
@@ -49,11 +51,16 @@ _SCRIPT = """SwaggerUIBundle({
 
 def add_routes(app: FastAPI) -> None:
     """Add the routes that serve the OpenAPI document and Swagger UI."""
+    building = asyncio.Lock()
+
+    async def load_document() -> dict[str, Any]:
+        async with building:  # The first request takes most of a second.
+            return await asyncio.to_thread(openapi_document, app)
 
     @app.get(DOCUMENT, include_in_schema=False)
     @public_route()
     async def openapi() -> Response:
-        return json_response(openapi_document(app))
+        return json_response(await load_document())
 
     @app.get(PAGE, include_in_schema=False)
     @public_route()
@@ -68,7 +75,7 @@ def add_routes(app: FastAPI) -> None:
         if name == "openapi.json":
             # The bundled Swagger UI 4 renders these schemas correctly, but rejects a document
             # labelled OpenAPI 3.1.
-            rendered = openapi_document(app) | {"openapi": "3.0.3"}
+            rendered = await load_document() | {"openapi": "3.0.3"}
             if base := base_path(app.state.public_url):
                 rendered["servers"] = [{"url": base}]
             return json_response(rendered)
