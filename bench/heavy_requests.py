@@ -167,6 +167,20 @@ def phases(
             for number in range(int(100 * scale))
         ]
 
+    def many_rules() -> Sequence[Request]:
+        def rule(number: int) -> Request:
+            names = [f"{number}-{at}-{'x' * 80}{'*' * (at < 2)}" for at in range(100)]
+            return _request("100 names", "PUT", f"/rules/r{number}", {"when": {"names": names}})
+
+        return [
+            *map(rule, range(int(990 * scale))),
+            _request("a monitor", "PUT", "/monitors/ruled", {}),
+            *(
+                _request("all rules", "POST", "/monitors/ruled/reports", {"status": status})
+                for status in ("failed", "succeeded")
+            ),
+        ]
+
     def deletions() -> Sequence[Request]:
         return [
             _request("no dates", "PUT", "/calendars/unused", {}),
@@ -182,6 +196,7 @@ def phases(
     yield "many children", lambda: family("wide", 30_000)
     yield "large children", large_children
     yield "large calendars", large_calendars
+    yield "many rules", many_rules
     yield "deletions", deletions
     yield "every read", lambda: list(_reads(document))
     yield "every body", lambda: list(_full_bodies(document))

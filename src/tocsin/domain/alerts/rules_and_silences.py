@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from fnmatch import fnmatchcase
+from functools import lru_cache
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
@@ -28,6 +29,16 @@ DEFAULT_SEVERITY: Mapping[Trouble, Severity] = {
 SEVERITY_RANK = {severity: weight for weight, severity in enumerate(Severity)}
 
 
+MAX_PATTERNS = 2_000
+"""Names with wildcards in a namespace's rules, and in its silences. Each alert tries them all."""
+
+
+@lru_cache(maxsize=4_096)
+def find_patterns(names: tuple[str, ...]) -> tuple[str, ...]:
+    """Return the names that have wildcards. Matching one compiles a regular expression."""
+    return tuple(name for name in names if "*" in name or "?" in name or "[" in name)
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SubjectSelector:
     """A filter on jobs and monitors by kind, name and tag; all non-empty fields must match."""
@@ -49,12 +60,14 @@ class SubjectSelector:
 
     def _accepts(self, kind: SubjectKind, name: str) -> bool:
         return (not self.kinds or kind in self.kinds) and (
-            not self.names or any(fnmatchcase(name, one) for one in self.names)
+            not self.names
+            or name in self.names
+            or any(fnmatchcase(name, pattern) for pattern in find_patterns(self.names))
         )
 
     def select(self, subjects: Iterable[Subject]) -> list[Subject]:
         """Return the matching jobs and monitors; fast even for many, and many exact names."""
-        if self.names and set("*?[").isdisjoint("".join(self.names)):
+        if self.names and not find_patterns(self.names):
             exact, rest = set(self.names), SubjectSelector(kinds=self.kinds, tags=self.tags)
             return [
                 one
