@@ -1,8 +1,8 @@
 """What one namespace's overload does to another namespace.
 
 ``--rate`` is the sustainable rate, and the busy namespace brings ``FACTOR`` times that. The quiet
-one calls the same origin. Its delays count from when the overload begins, and a call that is
-missing at the end is late by the time for which it was waited.
+one calls the same origin. Its delays at the onset, until the node has noticed the overload, are
+reported apart. A call that is missing at the end is late by the time for which it was waited.
 """
 
 import time
@@ -22,10 +22,13 @@ FACTOR = 1.5
 SUSTAINABLE = 7_000
 """Calls a second, unless ``--rate`` is given."""
 
+ONSET = 3_000
+"""Milliseconds in which the fires that were claimed ahead run out, and a backlog begins."""
+
 JOBS = 10
 """Quiet jobs of each kind. Each fires every second."""
 
-CREATED = 2
+CREATED = 3
 """Jobs in a millisecond that are created at least; creating more slowly fails the run."""
 
 QUIET = {"Tocsin-Namespace": "quiet"}
@@ -80,14 +83,17 @@ def _one_run(
             arrived[arrival.job_id][arrival.fire_ms] = at
         elif at < load.end:
             busy.append(at - arrival.fire_ms)
-    delays: dict[str, list[float]] = defaultdict(list)
+    delays: dict[str, list[tuple[int, float]]] = defaultdict(list)
     for job_id, (kind, first) in quiet.items():
         fires = range(first, load.end, 1_000)
-        delays[kind] += [arrived[job_id].get(fire, now) - fire for fire in fires]
-    delays["trigger"] = [at - fire for fire, at in arrived[triggered[0]].items()]
-    delays["trigger"] += [now - load.end] * (len(triggered) - len(delays["trigger"]))
+        delays[kind] += [(fire, arrived[job_id].get(fire, now) - fire) for fire in fires]
+    delays["trigger"] = [(fire, at - fire) for fire, at in arrived[triggered[0]].items()]
+    delays["trigger"] += [(load.end, now - load.end)] * (len(triggered) - len(delays["trigger"]))
     for kind, values in delays.items():
-        _add_delays(figures, f"quiet, {kind}", values)
+        later = [delay for fire, delay in values if fire >= start + ONSET]
+        _add_delays(figures, f"quiet, {kind}", later)
+        onset = max(delay for fire, delay in values if fire < start + ONSET)
+        figures.add(f"quiet, {kind}: longest at the onset", "ms", onset)
     figures.add("busy: calls", "/s", len(busy) / seconds)
     _add_delays(figures, "busy", busy)
 
