@@ -139,7 +139,7 @@ def test_another_namespace_gets_slots_at_a_target_that_one_keeps_busy():
         settled = world.now()
         await world.sleep(2)
         dispatcher = world.living[0].engine.dispatcher
-        assert (dispatcher.yielding, dispatcher.is_contended) == ({"busy"}, False)
+        assert (dispatcher.yielding, dispatcher.backlog.is_contended) == ({"busy"}, False)
         await world.sleep(SECONDS - 2)
         assert max(delays(world, busy)) > 1_000
         calls = [call for job in quiet for call in world.receiver.of(job.id)]

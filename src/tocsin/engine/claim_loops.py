@@ -30,8 +30,8 @@ NEVER: Millis = 10**15
 EXACT_WINDOW: Millis = 1_000
 """The period around an exact claim in which more are expected."""
 
-YIELDING_STEP: Millis = 200
-"""The step of exact claims while ``FairClaimLoop``, which waits for them, serves the punctual."""
+YIELDING_STEP: Millis = 500
+"""The step of exact claims while all their work is ``FairClaimLoop``'s, which waits for them."""
 
 LEAD_TIME: Millis = 100
 """How long before its instant a claim should begin, so that the call leaves on time."""
@@ -46,7 +46,8 @@ class ClaimLoop:
         self._claimer = claimer
         self._capacity = claimer.dispatcher.capacity
         self._pace = claimer.dispatcher.pace
-        self._turns = Turns(claimer.dispatcher.backlog)
+        self._backlog = claimer.dispatcher.backlog
+        self._turns = Turns(self._backlog)
         self._lease = claimer.lease
         self._clock = claimer.clock
         self._poll = poll
@@ -189,6 +190,8 @@ class DueClaimLoop(ClaimLoop):
         self._last = -NEVER
         self._next = NEVER
         """The times of the last non-empty claim and of the next claim."""
+        self._had_backlog_work = False
+        """Whether the last claim had work of a namespace that is behind."""
         self._earliest_hint = NEVER
         """The earliest hint since the last claim; ``PrefetchLoop``'s results may be older."""
 
@@ -203,14 +206,14 @@ class DueClaimLoop(ClaimLoop):
         super().notify_due(due_at)
 
     def _gathering_time(self, now: Millis) -> Millis:
-        if self._claimer.dispatcher.is_contended:
+        if self._backlog.is_contended and not self._had_backlog_work:
             return YIELDING_STEP
         return super()._gathering_time(now)
 
     @property
     def claim_limit(self) -> int:
         """The maximum number of executions to ask for in the next claim request."""
-        batch = CONTENDED_BATCH if self._claimer.dispatcher.is_contended else BATCH
+        batch = CONTENDED_BATCH if self._backlog.is_contended else BATCH
         return min(batch, self._slots, self._capacity.free_slots)
 
     def record_result(self, now: Millis, result: ClaimOutcome) -> None:
@@ -219,6 +222,9 @@ class DueClaimLoop(ClaimLoop):
         self.last_step = self._clock.monotonic()
         self._next = NEVER if claimed.exact_at is None else claimed.exact_at
         self._pool_at = claimed.pool_at or NEVER
+        self._had_backlog_work = any(
+            claim.job.namespace in self._backlog.behind for claim in claimed.claims
+        )
         if need_slots:
             self._last = now
         if turned_away:
@@ -270,14 +276,13 @@ class PrefetchLoop(ClaimLoop):
         capacity = self._capacity
         saturated = capacity.saturated_lanes()
         skipped = saturated | capacity.busy_jobs()
-        dispatcher = self._claimer.dispatcher
         # Turns are for one loop, and shorter ones are more even.
-        hurried = self._exact.expects_claims() or len(dispatcher.backlog.behind) > 1
-        batch = CONTENDED_BATCH if dispatcher.is_contended else SMALL_BATCH if hurried else BATCH
-        ahead = min(batch, capacity.ahead_limit)
+        hurried = self._exact.expects_claims() or len(self._backlog.behind) > 1
+        batch = SMALL_BATCH if hurried else BATCH
+        ahead = min(CONTENDED_BATCH if self._backlog.is_contended else batch, capacity.ahead_limit)
         slots = self._exact.claim_limit
         # The two loops skip different busy lanes.
-        is_separate = hurried or dispatcher.yielding or saturated or capacity.full_lanes()
+        is_separate = hurried or self._backlog.behind or saturated or capacity.full_lanes()
         if is_separate or ahead + slots > capacity.remaining:
             slots = 0
         claimed: ClaimResult | None = None

@@ -36,7 +36,6 @@ class FairClaimLoop(ClaimLoop):
         super().__init__(claimer=claimer, poll=min(poll, POLL))
         self._store = store
         self._dispatcher = claimer.dispatcher
-        self._backlog = claimer.dispatcher.backlog
         self._backlog.on_change = self._wake.set
         self._namespaces: frozenset[str] = frozenset()
         self._listed_at = float("-inf")
@@ -82,7 +81,8 @@ class FairClaimLoop(ClaimLoop):
         super().notify_due(due_at)
 
     def _gathering_time(self, now: Millis) -> Millis:
-        return min(MAX_STEP, super()._gathering_time(now))
+        # Hints were gathered during the request too.
+        return min(MAX_STEP, super()._gathering_time(now)) - (self._clock.now() - now)
 
     def _schedule_poll(self, poll_at: Millis) -> None:
         if self._backlog.behind:
