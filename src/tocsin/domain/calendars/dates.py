@@ -4,6 +4,7 @@ import csv
 import re
 from contextlib import suppress
 from datetime import date
+from functools import lru_cache
 from typing import NamedTuple
 
 from tocsin.domain.instant import day_to_date
@@ -77,6 +78,7 @@ def remove_days(dates: DateRange, removed: DateRange) -> list[DateRange]:
     return [part for part in (before, after) if part.days]
 
 
+@lru_cache(maxsize=8_192)  # One request decodes its calendar several times.
 def parse_date_range(text: str) -> DateRange:
     """Parse a date or a range, and the name after it; raises ``ValueError`` if it is invalid."""
     text = " ".join(text.split())

@@ -28,9 +28,10 @@ from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.metadata_keys import lock_metadata
-from tocsin.store.sql.common.rows import UNREADABLE, load_json
+from tocsin.store.sql.common.rows import UNREADABLE
 from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
 from tocsin.store.sql.dependencies.tables import job_parents
+from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.jobs.tables import jobs
 
 _PARENTS = select(jobs.c.id, jobs.c.kind).where(
@@ -132,7 +133,7 @@ def note_new_jobs(tx: Transaction, new: Sequence[Job]) -> None:
 def note_job_change(tx: Transaction, job: Job, old_name: str, old_spec: str, now: Millis) -> None:
     """Note what an edit or a deletion means for a job as a child, and as a parent."""
     try:
-        old = spec_from_json(load_json(old_spec))
+        old = spec_from_json(parse_outline(old_spec))
     except UNREADABLE:
         old = None
     if job.spec.after or old is None or old.after:

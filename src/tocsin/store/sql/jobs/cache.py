@@ -10,7 +10,7 @@ from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.ids import CHUNK
-from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status, load_json
+from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.jobs.outlines import decoded_size, parse_outline
 
@@ -24,11 +24,6 @@ MAX_CACHED_SIZE = 16_384
 def row_size(row: Row) -> int:
     """Return the ``decoded_size`` of a ``READ_JOB_COLUMNS`` row."""
     return decoded_size(row[7])
-
-
-def outline_from_row(row: Row) -> Job:
-    """Decode at least the outline of a ``READ_JOB_COLUMNS`` row."""
-    return job_from_row(row, parse_outline if row_size(row) > MAX_CACHED_SIZE else load_json)
 
 
 class JobCache:

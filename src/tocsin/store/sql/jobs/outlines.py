@@ -10,6 +10,9 @@ import msgspec
 from tocsin.domain.calls.placeholders import SINCE_NAMES, find_templates
 from tocsin.store.sql.common.rows import dump_json, load_json
 
+MAX_WHOLE_SIZE = 16_384
+"""The ``decoded_size`` of a definition that is its own outline."""
+
 MAX_FIELD_SIZE = 4_096
 """The ``decoded_size`` of a target's field that is kept whole."""
 
@@ -26,7 +29,9 @@ def decoded_size(definition: str) -> int:
 
 
 def parse_outline(definition: str) -> dict[str, Any]:
-    """Parse a stored definition without its metadata, and with its target's large fields cut."""
+    """Parse a definition; a large one without metadata, and with its target's fields cut."""
+    if decoded_size(definition) <= MAX_WHOLE_SIZE:
+        return load_json(definition)  # type: ignore[no-any-return]
     fields = _split(definition)
     (kind, address), *others = _split(fields.pop("target")).items() or [("", "")]
     target = {kind: load_json(address)} | {name: _parse_field(text) for name, text in others}
