@@ -5,11 +5,9 @@ validation, and sees what it has written before.
 """
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import NoReturn, Protocol
-
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.dependencies.graph import Follower
@@ -21,10 +19,7 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.resources.references import job_references
-from tocsin.domain.secrets.external_sources import SecretSource
 from tocsin.services.common.documents import ConfigurationStore
-from tocsin.services.secrets.cache import DecryptedSecret, Vault
-from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import (
     BackfillReader,
     CancellationStore,
@@ -421,65 +416,3 @@ class DraftStore:
 
 def _size(job: Job) -> int:
     return len(spec_text(job.spec).encode())
-
-
-class DraftVault(Vault):
-    """The secrets of a draft.
-
-    Without ``with_values`` it knows only their names and reads no source. Otherwise a viewer could
-    learn about a value from the checks that it passes.
-    """
-
-    def __init__(
-        self,
-        vault: Vault,
-        draft: DraftStore,
-        *,
-        cipher: Cipher | None,
-        now: Callable[[], Millis],
-        with_values: bool,
-    ) -> None:
-        super().__init__(store=draft, cipher=cipher, now=now)
-        self.external = vault.external
-        self._vault = vault
-        self._written = draft.secrets
-        self._with_values = with_values
-        self._values: dict[SecretSource, str] = {}
-
-    @override
-    def get(self, namespace: str, name: str) -> DecryptedSecret | None:
-        if not self._with_values:
-            return None
-        if name not in self._written:
-            return self._vault.get(namespace, name)
-        if (secret := self._written[name]) is None:
-            return None
-        if secret.source is None:
-            return None if self._cipher is None else self._decrypt(self._cipher, secret)
-        if (value := self._values.get(SecretSource.parse(secret.source))) is None:
-            return None
-        return DecryptedSecret(name=name, version=0, value=value, previous=None, previous_until=0)
-
-    @override
-    def last_value(self, namespace: str, name: str) -> str | None:
-        secret = self.get(namespace, name)
-        return None if secret is None else secret.value
-
-    @override
-    def has(self, namespace: str, name: str) -> bool:
-        if name in self._written:
-            return self._written[name] is not None
-        return self._vault.has(namespace, name)
-
-    @override
-    async def check_source(self, namespace: str, source: SecretSource) -> None:
-        if self._with_values:
-            self._values[source] = await self._vault.read_source(namespace, source)
-
-    @override
-    async def ensure_loaded(self, namespace: str, names: Iterable[str]) -> None:
-        """Do nothing: ``check_source`` has read what the draft needs."""
-
-    @override
-    async def refresh(self) -> None:
-        await self._vault.refresh()
