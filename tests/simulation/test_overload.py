@@ -2,12 +2,15 @@
 
 import asyncio
 from collections import Counter
+from dataclasses import replace
 
 import pytest
 
 from tests.simulation.definitions import URL, at, every
+from tests.simulation.faults import random_fates
 from tests.simulation.receiver import BUSY, OK, Behaviour
 from tests.simulation.world import World
+from tests.support.scale import sampled
 from tocsin.engine import claim_loops, recorder
 from tocsin.services.common.scope import CallerScope
 
@@ -80,10 +83,8 @@ def watch_scopes(world):
     return scopes
 
 
-@pytest.mark.parametrize(
-    "fields", [{}, pytest.param({"delivery": "at_most_once"}, marks=pytest.mark.exhaustive)]
-)
-def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_results(fields):
+@pytest.mark.parametrize(("fields", "onset"), [({}, 100), ({"delivery": "at_most_once"}, 150)])
+def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_results(fields, onset):
     async def story(world):
         node = world.start_node(horizon=200, max_held=800)
         await world.sleep(0.1)
@@ -107,10 +108,11 @@ def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_result
             await world.sleep(0.4)
         (new,) = await create(world, "quiet", [{"schedule": at(world, 0.15)}])
         await world.sleep(0.7)
-        assert max(delays(world, busy)) > 1_000
+        assert max(delays(world, busy)) > 500
         late = delays(world, [*quiet, new])
         assert len(late) == 8 * SECONDS + 2
-        assert max(late) < 100
+        assert max(late) < onset
+        assert max(max(delays(world, [job])[1:]) for job in quiet) < 100
         # A trigger first waits for its own commit.
         assert [late < 150 for late in delays(world, [manual])] == [True] * 4
         first, second = world.receiver.of(flaky.id)
@@ -186,3 +188,44 @@ def test_no_claim_is_added_without_a_backlog_or_without_another_namespace(rate, 
         assert set(scopes) == {None}
 
     World().run(story, settle=False)
+
+
+def test_a_namespace_with_a_sustainable_load_of_exact_jobs_catches_up_after_a_burst():
+    async def story(world):
+        node = world.start_node(horizon=200)
+        await world.sleep(0.1)
+        await add_load(world, "busy", 0.4 * CAPACITY, delivery="at_most_once")
+        await create(world, "busy", [{"schedule": at(world, START)}] * 300)
+        await add_quiet_jobs(world)
+        slow_down_store(world)
+        await world.sleep(START + 1)
+        assert node.engine.dispatcher.backlog.is_contended
+        await world.sleep(SECONDS - 1)
+        assert not node.engine.dispatcher.yielding
+
+    World().run(story, settle=False)
+
+
+@pytest.mark.parametrize("seed", sampled(range(12), 0))
+def test_every_promise_holds_during_an_overload_with_faults(seed):
+    async def story(world):
+        nodes = [world.start_node(name, horizon=200, max_held=400) for name in "ab"]
+        await world.sleep(0.1)
+        await add_load(world, "large", 0.4 * CAPACITY)
+        await add_load(world, "small", 0.2 * CAPACITY, overlap="queue")
+        await add_quiet_jobs(world)
+        scopes = watch_scopes(world)
+        world.calm = False
+        fates = random_fates(world.rng, slow=0.01, fails=0.02, lost=0.02)
+        world.faults.decide = lambda process, method: replace(
+            fates(process, method), before=0.4 if method == "claim" else 0.01
+        )
+        await world.sleep(START + 2 + 2 * world.rng.random())
+        if seed % 2:
+            await nodes[0].stop()
+        else:
+            nodes[0].kill()
+        await world.sleep(4)
+        assert any(scopes)
+
+    World(seed, shuffled=True).run(story)

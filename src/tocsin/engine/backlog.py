@@ -10,6 +10,7 @@ from collections.abc import Callable, Hashable, Sequence
 from typing import NamedTuple
 
 from tocsin.domain.claims.overload import find_causes, find_rivals
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.engine.buffer import ClaimBuffer
@@ -49,17 +50,25 @@ class Saturation(NamedTuple):
     """Those that cause it."""
 
 
+class _Run(NamedTuple):
+    """An overdue run. If only its result waits, it has nothing but a namespace."""
+
+    namespace: str
+    late: Millis = 0
+    job_id: str = ""
+    lane: int | None = None
+
+
 class _Sample(NamedTuple):
     """Overdue work, of which each item stands for ``weight`` runs."""
 
     at: float
     weight: int
-    items: Sequence[tuple[Millis, Job]]
-    """How late a run is, and its job."""
+    items: Sequence[_Run]
 
 
 class Backlog:
-    """Finds the namespaces that are behind, from the overdue work in the store and in the lanes."""
+    """Finds the namespaces that are behind, from overdue runs and from results that pile up."""
 
     def __init__(
         self, claims: ClaimBuffer, lanes: LaneScheduler, *, lease: Lease, clock: Clock
@@ -111,7 +120,7 @@ class Backlog:
         """Take in the result of a request; it replaces the last sample from the same ``source``."""
         if overdue:
             weight = math.ceil(len(overdue) / SAMPLE_SIZE)
-            items = [(now - due, job) for due, job in overdue[::weight]]
+            items = [_describe(job, now - due) for due, job in overdue[::weight]]
             self._in_store[source] = _Sample(self._clock.monotonic(), weight, items)
             self.watch()
         if behind := self.behind:
@@ -120,6 +129,13 @@ class Backlog:
                 rates[namespace := claim.job.namespace] += 1
                 if namespace not in behind and (claim.execution.available_at or 0) <= now:
                     self._contended_until = self._checked_at + CONTENDED_FOR
+
+    def note_results(self, waiting: Sequence[Execution]) -> None:
+        """Take in results that pile up, as they do if urgent claims leave the store no time."""
+        weight = math.ceil(len(waiting) / SAMPLE_SIZE)
+        items = [_Run(result.namespace) for result in waiting[::weight]]
+        self._in_store["results"] = _Sample(self._clock.monotonic(), weight, items)
+        self.watch()
 
     def watch(self) -> None:
         """Start to check, because work waits."""
@@ -156,8 +172,12 @@ class Backlog:
     def _sample_lanes(self, at: float) -> _Sample:
         now = self._clock.now()
         weight, queued = self._lanes.sample_queued(SAMPLE_SIZE)
-        items = [(now - buffered.leaves_at, buffered.claim.job) for buffered in queued]
-        return _Sample(at, weight, [item for item in items if item[0] >= OVERDUE_AFTER])
+        items = [
+            _describe(buffered.claim.job, late)
+            for buffered in queued
+            if (late := now - buffered.leaves_at) >= OVERDUE_AFTER
+        ]
+        return _Sample(at, weight, items)
 
     def _find_causes(self, samples: Sequence[_Sample], at: float) -> Millis:
         """Update who is behind; return the age of the oldest work that waits for the node."""
@@ -170,14 +190,15 @@ class Backlog:
             for_target: defaultdict[str, int] = defaultdict(int)
             for_node: defaultdict[str, int] = defaultdict(int)
             oldest = 0
-            for late, job in sample.items:
-                if job.id in busy_jobs:
+            for namespace, late, job_id, lane in sample.items:
+                if job_id in busy_jobs:
                     continue  # It delays only itself.
-                lanes_of[job.namespace].add(lane := job.spec.lane)
+                if lane is not None:
+                    lanes_of[namespace].add(lane)
                 if lane in slow_lanes:
-                    for_target[job.namespace] += sample.weight
+                    for_target[namespace] += sample.weight
                 else:
-                    for_node[job.namespace] += sample.weight
+                    for_node[namespace] += sample.weight
                     oldest = max(oldest, late)
             behind |= find_causes(for_target)
             if causes := find_causes(for_node):
@@ -190,6 +211,10 @@ class Backlog:
         known = self.lanes_of | lanes_of
         self.lanes_of = {name: known[name] for name in self._behind_at if name in known}
         return lag
+
+
+def _describe(job: Job, late: Millis) -> _Run:
+    return _Run(job.namespace, late, job.id, job.spec.lane)
 
 
 def _renew(seen_at: dict[str, float], namespaces: set[str], at: float) -> dict[str, float]:

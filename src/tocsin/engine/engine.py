@@ -235,6 +235,7 @@ class Engine:
         self.recorder.prefers_small_batches = self.fire_exact.expects_claims
         self.recorder.store_step = lambda: self.dispatcher.pace.store_step
         self.recorder.is_contended = lambda: self.dispatcher.backlog.is_contended
+        self.recorder.on_backlog = self.dispatcher.backlog.note_results
         self.recorder.yielding = lambda: self.dispatcher.yielding
         claimer.on_unconfirmed = self.dispatcher.on_stray = self.reconciler.wake
         for revocable in (self.recorder, *self._claim_loops, self.reconciler):

@@ -99,9 +99,9 @@ async def test_work_of_yielding_namespaces_goes_after_any_other_that_is_read(sto
     assert (await claim_one(store, limit=1, yielding=frozenset({"busy"}))).job.name == "manual"
 
 
-async def test_overdue_work_is_reported_only_if_some_is_left(store):
-    await add_due(store, *(job(f"j{ms}", at(NOW - ms)) for ms in (300, 200, 100, 10)))
+async def test_overdue_work_is_reported_sooner_if_some_is_left(store):
+    await add_due(store, *(job(f"j{ms}", at(NOW - ms)) for ms in (300, 200, 60, 10)))
     claimed = await claim(store, limit=1)
     overdue = [(NOW - due, of.name) for due, of in claimed.overdue]
-    assert overdue == [(300, "j300"), (200, "j200"), (100, "j100")]
-    assert not (await claim(store)).overdue
+    assert overdue == [(300, "j300"), (200, "j200"), (60, "j60")]
+    assert [of.name for _, of in (await claim(store)).overdue] == ["j200"]

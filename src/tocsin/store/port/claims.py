@@ -114,9 +114,10 @@ class ClaimResult:
     pools_waiting: bool = False
     """Whether executions may be waiting for a pool; known only if ``exact_limit`` was positive."""
     overdue: Sequence[tuple[Millis, Job]] = ()
-    """If ``more``: the due time and job of the work that was read and is overdue, oldest first.
+    """The due time and job of the overdue work that was read, claimed or not, oldest first.
 
-    It may have been claimed or not. Queued executions are excluded, as they wait for their job.
+    Without ``more``, it must be twice as late. Queued executions are excluded, as they wait for
+    their job.
     """
     resume_at: Millis | None = None
     """With a ``scope``: the earliest due time of the work that a limit left for the next request.

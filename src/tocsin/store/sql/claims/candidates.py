@@ -144,10 +144,10 @@ def is_queued(row: object) -> bool:
 
 
 def find_overdue(
-    candidates: Sequence[Candidate], jobs: Mapping[str, Job], now: Millis
+    candidates: Sequence[Candidate], jobs: Mapping[str, Job], now: Millis, *, more: bool
 ) -> list[tuple[Millis, Job]]:
     """Return ``ClaimResult.overdue``."""
-    until = now - OVERDUE_AFTER
+    until = now - OVERDUE_AFTER * (1 if more else 2)
     overdue = [
         (candidate[0], job)
         for candidate in candidates

@@ -138,7 +138,7 @@ class ClaimTransaction:
             exact_at=due.exact,
             pool_at=None if admission is None else admission.wake_at,
             pools_waiting=admission is not None and admission.has_waiters,
-            overdue=find_overdue(read, self._jobs, now) if self._more else (),
+            overdue=find_overdue(read, self._jobs, now, more=self._more),
             resume_at=None if request.scope is None else min(self._left_from, default=None),
         )
 
