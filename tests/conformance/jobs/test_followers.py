@@ -8,8 +8,10 @@ from tests.support.drive import add
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import BearerAuth, BodyKind, HttpTarget
 from tocsin.services.jobs.followers import FollowerWalk
+from tocsin.store.sql.jobs.outlines import MAX_FIELD_SIZE
 
 
 @pytest.fixture(autouse=True)
@@ -90,3 +92,17 @@ async def test_an_outline_lacks_only_what_a_call_sends(store, kind, text):
     assert (type(outline.target.body), outline.target.uses_since) == (kind, "since" in text)
     assert len(str(outline.target.body)) < 4_200 if kind is str else len(outline.target.body) <= 2
     assert await store.find_outlines("other", ["heir", full.id]) == {}
+
+
+async def test_an_outline_is_readable_if_a_script_has_braces_that_are_no_placeholders(store):
+    script = "docker ps --filter since=web --format '{{.Names}}'\n" * 500
+    target = CommandTarget(command="sh", runner=("db",), stdin=script)
+    await add(store, job("script", target=target))
+    assert list(await store.find_outlines("default", ["script"])) == ["script"]
+
+
+async def test_an_outline_keeps_its_window_if_its_body_is_cut_after_a_brace(store):
+    text = "x" * (MAX_FIELD_SIZE - 1) + '{"a": 1}' + "x" * 20_000 + "{{ since }}"
+    target = HttpTarget(url="https://example.com/", body_kind=BodyKind.TEXT, body=text)
+    await add(store, job("export", target=target))
+    assert (await store.find_outlines("default", ["export"]))["export"].spec.target.uses_since

@@ -55,9 +55,16 @@ def _parse_field(text: str, *, is_nested: bool = False) -> Any:
         return {
             name[:100]: _parse_field(member, is_nested=True) for name, member in members.items()
         }
-    templates = find_templates(load_json(text)) if "since" in text else ()
-    has_since = any(name in SINCE_NAMES for template in templates for name in template.names)
-    since = [_SINCE] * has_since
+    since = [_SINCE] * _has_since(text)
     if text.startswith('"'):
-        return "".join([load_json(text)[:MAX_FIELD_SIZE].partition("{{")[0], *since])
+        # A brace at the cut would join those of the placeholder.
+        return "".join([load_json(text)[:MAX_FIELD_SIZE].partition("{{")[0].rstrip("{"), *since])
     return dict.fromkeys(since, _SINCE) if text.startswith("{") else since
+
+
+def _has_since(text: str) -> bool:
+    try:
+        templates = find_templates(load_json(text)) if "since" in text else ()
+    except ValueError:  # A field that is no template, such as `stdin`, may have any braces.
+        return False
+    return any(name in SINCE_NAMES for template in templates for name in template.names)
