@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from tests.simulation import faults
 from tests.simulation.definitions import URL, at, every
 from tests.simulation.faults import random_fates
 from tests.simulation.receiver import BUSY, OK, Behaviour
@@ -170,6 +171,40 @@ def test_two_namespaces_that_are_behind_share_the_node_evenly():
         calls = Counter(namespaces.get(call.job_id) for call in world.receiver.calls[first:])
         assert 0.75 < calls["small"] / calls["large"] < 1.25
         assert sorted(delays(world, quiet))[-3] < 100
+
+    World().run(story, settle=False)
+
+
+def test_a_backlog_of_skipped_runs_does_not_take_all_turns(monkeypatch):
+    # A skipped run then takes as long as one that is claimed and recorded.
+    size = faults._size
+    monkeypatch.setattr(
+        faults,
+        "_size",
+        lambda method, args, result: (
+            size(method, args, result) + (2 * len(result.closed) if method == "claim" else 0)
+        ),
+    )
+
+    async def story(world):
+        world.start_node(horizon=200, max_held=800)
+        await world.sleep(0.1)
+        world.receiver.script = lambda claim: BUSY if claim.job.namespace == "down" else OK
+        fields, count = {"overlap": "skip", "retry": {"initial": "1m"}}, round(1.5 * CAPACITY)
+        schedules = (
+            every(world, "1s", start=0.5 + number / count, until=START + SECONDS)
+            for number in range(count)
+        )
+        await create(world, "down", [{"schedule": each} | fields for each in schedules])
+        await add_load(world, "small", 0.7 * CAPACITY, overlap="skip")
+        world.calm = False
+        await world.sleep(START - 0.3)
+        slow_down_store(world)
+        await world.sleep(2)
+        first = len(world.receiver.calls)
+        await world.sleep(2)
+        assert world.living[0].engine.dispatcher.backlog.behind == {"down", "small"}
+        assert len(world.receiver.calls) - first > 2 * CAPACITY / 3
 
     World().run(story, settle=False)
 

@@ -17,7 +17,7 @@ from tocsin.engine.buffer import ClaimBuffer
 from tocsin.engine.clock import Clock
 from tocsin.engine.lanes import LaneScheduler
 from tocsin.engine.lease import Lease
-from tocsin.store.port import OVERDUE_AFTER, Claim
+from tocsin.store.port import OVERDUE_AFTER, ClaimResult
 
 INTERVAL = 0.05
 """Seconds between two checks."""
@@ -91,7 +91,7 @@ class Backlog:
         self.lanes_of: dict[str, set[int]] = {}
         """The lanes in which a namespace last had overdue work."""
         self.rates: defaultdict[str, float] = defaultdict(float)
-        """Runs claimed per second, by namespace; measured only during a backlog."""
+        """Runs claimed or skipped per second, by namespace; measured only during a backlog."""
         self.on_change: Callable[[], None] = lambda: None
         """Called when ``behind`` has changed."""
 
@@ -110,22 +110,18 @@ class Backlog:
         """
         return bool(self._saturating_at) and self._checked_at < self._contended_until
 
-    def note_claim(
-        self,
-        source: Hashable,
-        claims: Sequence[Claim],
-        overdue: Sequence[tuple[Millis, Job]],
-        now: Millis,
-    ) -> None:
+    def note_claim(self, source: Hashable, result: ClaimResult, now: Millis) -> None:
         """Take in the result of a request; it replaces the last sample from the same ``source``."""
-        if overdue:
+        if overdue := result.overdue:
             weight = math.ceil(len(overdue) / SAMPLE_SIZE)
             items = [_describe(job, now - due) for due, job in overdue[::weight]]
             self._in_store[source] = _Sample(self._clock.monotonic(), weight, items)
             self.watch()
         if behind := self.behind:
             rates = self.rates
-            for claim in claims:
+            for skipped in result.closed:
+                rates[skipped.namespace] += 1
+            for claim in result.claims:
                 rates[namespace := claim.job.namespace] += 1
                 if namespace not in behind and (claim.execution.available_at or 0) <= now:
                     self._contended_until = self._checked_at + CONTENDED_FOR

@@ -163,7 +163,7 @@ class Claimer:
             await self._buffer_claims(incarnation, claimed.claims, fetch)
         skipped = None if request.scope is None else request.scope.skipped_namespaces
         source = (request.ahead_limit > 0, skipped)
-        self.dispatcher.backlog.note_claim(source, claimed.claims, claimed.overdue, request.now)
+        self.dispatcher.backlog.note_claim(source, claimed, request.now)
         if request.ahead_limit:
             self._wake_at = claimed.wake_at
         if request.exact_limit:

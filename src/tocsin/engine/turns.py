@@ -8,7 +8,7 @@ from tocsin.engine.backlog import Backlog
 from tocsin.store.port import ClaimRequest, ClaimResult, ClaimScope
 
 REST: Millis = 100
-"""How long a namespace gets no turn after one that left none of its work."""
+"""How long a namespace gets no turn after one that took or left none of its work."""
 
 
 class Turns:
@@ -49,5 +49,6 @@ class Turns:
         """Remember how far a namespace's turn has come."""
         until = request.ahead_until if request.ahead_limit else request.now
         self._resume_at[namespace] = until if result.resume_at is None else result.resume_at
-        if not result.more:
+        # Runs that only join a queue add nothing to its rate, so it would get every turn.
+        if not (result.more and (result.claims or result.closed)):
             self._rested_at[namespace] = request.now
