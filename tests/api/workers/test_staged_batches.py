@@ -233,6 +233,36 @@ async def test_the_leader_finishes_a_batch_when_an_older_node_joins(api, monkeyp
     assert await names(api.store) == ALL
 
 
+LEFT_OUT = {
+    "a taken name": ["parent"],
+    "a name taken by a rename": ["child", "parent"],
+    "a deleted parent": ["child"],
+    "a deleted monitor": ["child"],
+    "a renamed monitor": ["child"],
+    "an edited calendar": [],
+    "a deleted calendar": ["daily"],
+}
+
+
+@pytest.mark.parametrize("case", CONFLICTING)
+async def test_a_conflict_by_an_older_node_leaves_out_only_its_jobs(api, monkeypatch, case):
+    method, url, body, _ = CONFLICTING[case]
+    await leave_unfinished(api, monkeypatch)
+    with monkeypatch.context() as patch:  # An older node does not know the mark.
+        for module in ("jobs.batch_lock", "large_writes"):
+            patch.setattr(f"tocsin.store.sql.{module}.find_unfinished_batch", lambda *_: None)
+        assert (await api.client.request(method, url, json=body)).is_success
+    await api.create(name="later")
+    entries = (await api.get(f"{API}/audit"))["items"]
+    notes = [entry for entry in entries if "batch" in (entry["after"] or {}).get("note", "")]
+    assert sorted(entry["subject"]["name"] for entry in notes) == LEFT_OUT[case]
+    stored = await names(api.store)
+    assert set(ALL) - {"old", *LEFT_OUT[case]} <= set(stored)
+    usage = await api.store.storage_usage()
+    ((size,),) = await sql(api.store, "SELECT sum(size) FROM jobs WHERE status != 'deleted'")
+    assert (usage.jobs, usage.bytes, await count_parts(api.store)) == (len(stored), size, 0)
+
+
 async def test_a_repeated_request_gets_the_jobs_of_an_unfinished_batch(api, monkeypatch):
     key = {"Idempotency-Key": "once"}
     await leave_unfinished(api, monkeypatch, headers=key)

@@ -10,13 +10,13 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from graphlib import CycleError, TopologicalSorter
 
-from sqlalchemy import Connection, bindparam, func, select
+from sqlalchemy import Connection, func
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.dependencies.graph import cycle_error, parent_job_names, unknown_parent_error
-from tocsin.domain.errors import StoreCorrupt
+from tocsin.domain.errors import Conflict
 from tocsin.store.port import IdempotentRequest, NewJob, StorageLimits
 from tocsin.store.port.documents import split_text
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost, write_cost
@@ -34,6 +34,7 @@ from tocsin.store.sql.common.rows import (
     timer_row,
 )
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.jobs.batch_conflicts import PARENT_NAMES, ResolvedSection, resolve_conflicts
 from tocsin.store.sql.jobs.batch_lock import (
     find_unfinished_batch,
     mark_finished,
@@ -45,9 +46,6 @@ from tocsin.store.sql.jobs.bookkeeping import (
     insert_related_rows,
     reject_taken_names,
 )
-from tocsin.store.sql.jobs.names import HAS_NAME
-from tocsin.store.sql.jobs.tables import jobs as job_table
-from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.stats import counters
 
 SECTION_COST = MAX_WRITE_COST // 2
@@ -56,14 +54,6 @@ SECTION_COST = MAX_WRITE_COST // 2
 RESERVED = 1_500
 """The bytes that are staged for each job's other rows and index entries, so that a disk without
 room for them refuses the batch before its commit."""
-
-_PARENTS = {
-    SubjectKind.JOB: select(job_table.c.name).select_from(job_table).where(HAS_NAME),
-    SubjectKind.MONITOR: select(monitors.c.name).where(
-        monitors.c.namespace == bindparam("namespace"),
-        monitors.c.name.in_(bindparam("names", expanding=True)),
-    ),
-}
 
 
 class OlderNodeStarted(Exception):
@@ -87,7 +77,7 @@ class StagedBatch:
         stored = named - own
         self._stored_parents = [
             (kind, names)
-            for kind in _PARENTS
+            for kind in PARENT_NAMES
             for names in sorted_chunks((name for of, name in stored if of is kind), 5_000)
         ]
 
@@ -132,7 +122,7 @@ class StagedBatch:
         missing: set[tuple[SubjectKind, str]] = set()
         for kind, names in self._stored_parents:
             # There may be 20 for each job, and counting is much faster than fetching them.
-            query, values = _PARENTS[kind], {"namespace": self.namespace, "names": names}
+            query, values = PARENT_NAMES[kind], {"namespace": self.namespace, "names": names}
             if conn.scalar(query.with_only_columns(func.count()), values) != len(names):
                 found = set(conn.scalars(query, values))
                 missing.update((kind, name) for name in names if name not in found)
@@ -155,13 +145,18 @@ def insert_next_section(tx: Transaction, namespace: str, known: StagedBatch | No
         mark_finished(conn, namespace)
         return False
     if known is not None and known.key == key:
-        section = known.sections[number]
+        section = ResolvedSection(known.sections[number])
     else:
-        section = _decode_section("".join(text_parts.read_parts(conn, key, number)), namespace)
+        text = "".join(text_parts.read_parts(conn, key, number))
+        section = resolve_conflicts(conn, _decode_section(text, namespace))
     text_parts.delete_section(conn, key, number)  # First, so that the jobs reuse its pages.
-    if not tx.statements.insert_jobs(conn, [job_row(new.job, new.written) for new in section]):
-        raise StoreCorrupt(f"a job of the staged batch {key} exists already; restore a backup")
-    insert_related_rows(tx, section)
+    rows = [job_row(new.job, new.written) for new in section.jobs]
+    if rows and not tx.statements.insert_jobs(conn, rows):
+        raise Conflict(f"an older node took a name of the batch {key}; try again", code="contended")
+    insert_related_rows(tx, section.jobs)
+    if section.counter_changes:
+        tx.statements.add_to_counters(conn, section.counter_changes)
+    write_audit(conn, tx.statements, section.audit)
     return True
 
 
