@@ -2,7 +2,7 @@
 
 import pytest
 
-API = "/api/v1"
+from tests.api.resources.plans import API, errors, send
 
 
 async def test_only_names_with_wildcards_are_matched_as_patterns(api, monkeypatch):
@@ -31,3 +31,14 @@ async def test_wildcards_beyond_the_limit_can_be_kept_but_not_added(api, monkeyp
     assert refused == [("when.names", "too_long")]
     await api.ask("PUT", f"{API}/{kind}/a", json=selecting("a*"))
     await api.ask("PUT", f"{API}/{kind}/b", status=201, json=selecting("e*"))
+
+
+@pytest.mark.parametrize("kind", ["rules", "silences"])
+async def test_a_file_with_wildcards_beyond_the_limit_applies_unchanged(api, monkeypatch, kind):
+    file = {kind: [{"name": name, "when": {"names": [f"{name}*", f"{name}?"]}} for name in "ab"]}
+    await send(api.client, "apply", **file)
+    monkeypatch.setattr("tocsin.services.alerts.rules_and_silences.MAX_PATTERNS", 2)
+    before = await api.get(f"{API}/{kind}")
+    assert errors(await send(api.client, "apply", **file)) == {}
+    assert await api.get(f"{API}/{kind}") == before
+    assert "b?" in (await api.client.get(f"{API}/export")).text
