@@ -159,6 +159,14 @@ def phases(
             _request("large jobs", "PUT", "/pools/large", {"concurrency": 2}),
         ]
 
+    def large_fires() -> Sequence[Request]:
+        target = {"url": url, "body": [[]] * 85_000}
+        firing = jobs(60, "firing", target=target, schedule={"every": "1s"})
+        return [
+            _request("the largest jobs", "PUT", "/jobs:batch", {"jobs": firing[start : start + 20]})
+            for start in range(0, len(firing), 20)
+        ] + [_request("while they fire", "GET", "/executions?limit=1")] * 500
+
     def large_calendars() -> Sequence[Request]:
         days = (date(2027, 1, 1) + timedelta(2 * number) for number in range(4_000))
         calendar = orjson.dumps({"closed": [f"{day} {'x' * 100}" for day in days]})
@@ -200,6 +208,7 @@ def phases(
     yield "deletions", deletions
     yield "every read", lambda: list(_reads(document))
     yield "every body", lambda: list(_full_bodies(document))
+    yield "large fires", large_fires  # The last, because its jobs keep firing.
 
 
 def _operations(document: Mapping[str, Any]) -> Iterator[tuple[str, str, Mapping[str, Any]]]:

@@ -210,6 +210,7 @@ def claim_request(
     capabilities: frozenset[str] = frozenset(),
     yielding: frozenset[str] = frozenset(),
     scope: ClaimScope | None = None,
+    held_bytes: dict[str, int] | None = None,
 ) -> ClaimRequest:
     """A claim by a node with plenty of room, one second ahead."""
     return ClaimRequest(
@@ -223,6 +224,7 @@ def claim_request(
         capabilities=capabilities,
         yielding=yielding,
         scope=scope,
+        held_bytes=held_bytes or {},
     )
 
 

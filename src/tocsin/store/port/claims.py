@@ -1,7 +1,7 @@
 """The store contract for claiming executions and recording results."""
 
-from collections.abc import Awaitable, Callable, Collection, Sequence
-from dataclasses import dataclass
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import Protocol, TypeAlias
 
 from tocsin.domain.claims.misfire_and_overlap import ClaimWindow, FirePlan, LiveCounts, Timer
@@ -82,6 +82,8 @@ class ClaimRequest:
     yielding: frozenset[str] = frozenset()
     """Namespaces that are behind. Of the work that the claim reads, theirs goes last."""
     scope: ClaimScope | None = None
+    held_bytes: Mapping[str, int] = field(default_factory=dict)
+    """The ``large_definitions`` that the node's claims still hold, by namespace."""
 
     @property
     def is_urgent(self) -> bool:
@@ -124,6 +126,8 @@ class ClaimResult:
 
     Queued executions and the queues of pools are excluded, as a scope has no bound for them.
     """
+    large_definitions: Mapping[str, int] = field(default_factory=dict)
+    """The memory in bytes of the definitions that were decoded for this result only, by job id."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -170,6 +174,10 @@ class ClaimStore(Protocol):
         Each limit covers both timers and pending executions. Work that uses no capacity, such as
         skipping fire times, is also bounded and sets ``more``. If ``plan`` raises or a definition
         is unreadable, the error is logged and only that job is postponed by a minute.
+
+        Only a few large definitions are decoded, the longest due first, and none beyond a limit on
+        ``held_bytes``. The work of the other large jobs stays due, unless it fills the rows that a
+        claim reads while the node has no room for it: then it is postponed, to let the rest by.
 
         Raises ``LeaseRevoked`` if the node is no longer registered.
         """

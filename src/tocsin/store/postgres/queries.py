@@ -25,6 +25,7 @@ from tocsin.store.sql.common.rows import (
 )
 from tocsin.store.sql.common.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, QUEUED, WAITING, executions
+from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import jobs, timers
 
 LOOK_AHEAD = 1_000
@@ -318,6 +319,7 @@ SET_HEALTH = f"""
     WHERE health.last_state <> excluded.last_state OR excluded.failures > 0"""  # noqa: S608
 
 READ_JOBS = f"SELECT {READ_JOB_SQL} FROM jobs WHERE id = ANY (%s::uuid[])"  # noqa: S608
+READ_SHORT_JOBS = f"{READ_JOBS} AND size <= {MAX_CACHED_SIZE}"
 INSERT_JOBS = f"""
     INSERT INTO jobs ({", ".join(JOB_COLUMNS)})
     SELECT * FROM {_unnest_sql(_column_types(jobs, JOB_COLUMNS))}"""  # noqa: S608

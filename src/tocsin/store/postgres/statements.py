@@ -50,6 +50,7 @@ from tocsin.store.postgres.queries import (
     PLANNED_FIRES,
     READ_JOBS,
     READ_MINUTE_COUNTS,
+    READ_SHORT_JOBS,
     REPLACE_JOB,
     SET_HEALTH,
     SHARED_ADVISORY_LOCK,
@@ -392,6 +393,10 @@ class PostgresStatements(PostgresReportStatements):
     def load_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return job rows by id, including deleted jobs."""
         return raw_connection(conn).execute(READ_JOBS, (array_literal(ids),)).fetchall()
+
+    def load_short_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+        """Return the job rows whose definitions may fit into the cache."""
+        return raw_connection(conn).execute(READ_SHORT_JOBS, (array_literal(ids),)).fetchall()
 
     def insert_jobs(self, conn: Connection, rows: Sequence[Row]) -> bool:
         """Insert job rows atomically; return ``False`` if an id or name is taken."""

@@ -15,6 +15,7 @@ from tocsin.store.sql.common.rows import (
     READ_JOB_SQL,
 )
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
+from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import timers
 
 LOOK_AHEAD = 1_000
@@ -215,6 +216,7 @@ SET_HEALTH = """
     WHERE last_state <> excluded.last_state OR excluded.failures > 0"""
 
 READ_JOBS = f"SELECT {READ_JOB_SQL} FROM jobs WHERE id IN {_LIST}"  # noqa: S608
+READ_SHORT_JOBS = f"{READ_JOBS} AND size <= {MAX_CACHED_SIZE}"
 INSERT_JOB = (
     f"INSERT INTO jobs ({', '.join(JOB_COLUMNS)}) VALUES ({_placeholders(len(JOB_COLUMNS))})"  # noqa: S608
 )

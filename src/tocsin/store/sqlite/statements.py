@@ -60,6 +60,7 @@ from tocsin.store.sqlite.queries import (
     READ_EXECUTIONS,
     READ_JOBS,
     READ_MINUTE_COUNTS,
+    READ_SHORT_JOBS,
     REPLACE_JOB,
     SET_HEALTH,
     STORE_RESULTS,
@@ -325,6 +326,10 @@ class SqliteStatements(SqliteReportStatements):
     def load_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
         """Return job rows by id, including deleted jobs."""
         return _fetch_by_ids(conn, READ_JOBS, ids, READ_JOB_COLUMNS)
+
+    def load_short_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
+        """Return the job rows whose definitions may fit into the cache."""
+        return _fetch_by_ids(conn, READ_SHORT_JOBS, ids, READ_JOB_COLUMNS)
 
     def insert_jobs(self, conn: Connection, rows: Sequence[Row]) -> bool:
         """Insert job rows atomically; return ``False`` if an id or name is taken."""

@@ -29,6 +29,7 @@ from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_attempts
+from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
@@ -101,7 +102,7 @@ def load_activities(
 ) -> list[JobActivity]:
     """Load the activity of a batch of jobs."""
     batch = {"ids": ids}
-    definitions = cache.decode_rows(statements.load_jobs(conn, ids))
+    definitions = load_job_outlines(conn, statements, cache, ids)
     deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
     next_fires = {row.job_id: row for row in conn.execute(_TIMERS, batch)}
     failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}

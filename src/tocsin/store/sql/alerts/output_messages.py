@@ -24,7 +24,7 @@ from tocsin.store.sql.alerts.tables import output_messages
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.executions.descriptions import load_jobs_by_id
+from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.monitors.rows import StructCodec
@@ -81,7 +81,7 @@ def _find_notifying(
         if job is None or job.version < one.job_version or job.spec.notify_output:
             candidates.append(one)
     finished = [one for one in candidates if one.attempts and one.finished_at is not None]
-    jobs = load_jobs_by_id(conn, statements, cache, (one.job_id for one in finished))
+    jobs = load_job_outlines(conn, statements, cache, (one.job_id for one in finished))
     for one in finished:
         if (job := jobs.get(one.job_id)) is not None and job.spec.notify_output:
             yield one, job

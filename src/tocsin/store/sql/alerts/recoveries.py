@@ -32,7 +32,7 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.descriptions import load_jobs_by_id
+from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
 from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.cache import JobCache
@@ -95,7 +95,7 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     custom = {run.job_id for run in results if run.is_custom and run.state is State.SUCCEEDED}
     if not custom:
         return results
-    conn, jobs = tx.conn, load_jobs_by_id(tx.conn, tx.statements, tx.cache, custom)
+    conn, jobs = tx.conn, load_job_outlines(tx.conn, tx.statements, tx.cache, custom)
     scheduled = {job.id for job in jobs.values() if not job.spec.schedule.is_on_demand}
     troubled = {run.job_id for run in results if run.state is State.FAILED and not run.is_custom}
     now = max(run.finished_at or 0 for run in results)
@@ -146,7 +146,7 @@ def load_failed_periods(tx: Transaction, results: Sequence[Execution]) -> dict[s
 
 
 def _load_job(tx: Transaction, job_id: str) -> Job | None:
-    return load_jobs_by_id(tx.conn, tx.statements, tx.cache, [job_id]).get(job_id)
+    return load_job_outlines(tx.conn, tx.statements, tx.cache, [job_id]).get(job_id)
 
 
 def _load_failures(

@@ -25,11 +25,15 @@ from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy, Overlap
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner
 from tocsin.store.sql.claims.candidates import (
     Candidate,
+    DueWork,
     find_overdue,
     is_queued,
+    omit_jobs,
     order_candidates,
+    order_large_jobs,
     read_due_work,
 )
+from tocsin.store.sql.claims.definition_budget import DefinitionBudget
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.rows import EXECUTION_WIDTH
 from tocsin.store.sql.common.statements import DueTimer
@@ -54,6 +58,9 @@ log = structlog.stdlib.get_logger("tocsin.store")
 PLAN_RETRY_DELAY: Millis = MINUTE
 """The delay for a job that cannot be planned, so that it does not block others."""
 
+ROOM_RETRY_DELAY: Millis = 100
+"""When to look again whether the node has room for a large definition."""
+
 MAX_EXAMINED_FIRES = 10_000
 """A soft limit on fire times per claim, so that it ends well within the lease."""
 
@@ -75,6 +82,8 @@ class ClaimTransaction:
         self._left = {False: request.ahead_limit, True: request.exact_limit}
         self._kinds = [exact for exact, limit in self._left.items() if limit > 0]
         self._jobs: dict[str, Job] = {}
+        self._budget = DefinitionBudget(tx.conn, tx.statements, tx.cache, request.held_bytes)
+        self._retry_at: Millis | None = None
         self._lost_jobs: set[str] = set()
         self._live: dict[str, LiveCounts] = {}
         self._replaced_jobs: set[str] = set()
@@ -129,6 +138,8 @@ class ClaimTransaction:
         )
         if admission is not None and admission.wake_at is not None:
             due = due._replace(exact=min(admission.wake_at, due.exact or admission.wake_at))
+        if (retry_at := self._retry_at) is not None:
+            due = due._replace(exact=min(retry_at, due.exact or retry_at))
         return ClaimResult(
             claims=bind_claims(self._tx, claims, now),
             closed=ended,
@@ -140,12 +151,13 @@ class ClaimTransaction:
             pools_waiting=admission is not None and admission.has_waiters,
             overdue=find_overdue(read, self._jobs, now, more=self._more),
             resume_at=None if request.scope is None else min(self._left_from, default=None),
+            large_definitions=self._budget.sizes,
         )
 
     def _admit_pool_waiters(self) -> PoolAdmission:
         """Queue due executions in their pools, then claim as many as the pools' limits allow."""
         request = self._request
-        admission = PoolAdmission(self._conn, self._statements, self._cache, request)
+        admission = PoolAdmission(self._conn, self._statements, self._cache, request, self._budget)
         limit = max(0, self._left[True])
         # A replaced job's execution may have been cancelled, or have inherited a place.
         waiters = [waiter for waiter in self._waiters if waiter.job.id in self._replaced_jobs]
@@ -174,13 +186,11 @@ class ClaimTransaction:
     def _load_candidates(self) -> list[Candidate]:
         """Load due timers and executions, oldest first, but with a share of the newest in front."""
         request, statements, conn = self._request, self._statements, self._conn
-        timers, rows, self._more, self._left_from = read_due_work(conn, statements, request)
+        work = self._load_jobs(read_due_work(conn, statements, request))
+        timers, rows, self._more, self._left_from = work
         if not timers and not rows:
             return []
-        versions = {timer[0]: timer[4] for _, timer in timers}
-        versions.update({row[1]: row[EXECUTION_WIDTH] for row in rows})
         self._lost_jobs = {row[1] for row in rows if row[EXECUTION_WIDTH] is None}
-        self._jobs = self._cache.load(conn, statements, list(versions.items()))
         self._live = self._count_unfinished_executions(timers)
         planned = load_planned_fire_times(conn, statements, timers, self._jobs, now=request.now)
         for job_id, fire_times in planned.items():
@@ -196,6 +206,28 @@ class ClaimTransaction:
             leaves_at = execution.due if execution.available_at is None else execution.available_at
             candidates.append((leaves_at, execution.id, execution.exact, execution))
         return order_candidates(candidates, request, self._jobs)
+
+    def _load_jobs(self, work: DueWork) -> DueWork:
+        """Load the jobs of due work; return it without that of large jobs which must wait."""
+        request, budget, conn = self._request, self._budget, self._conn
+        versions = {timer[0]: timer[4] for _, timer in work.timers}
+        versions.update({row[1]: row[EXECUTION_WIDTH] for row in work.executions})
+        self._jobs, large = self._cache.load_small(conn, self._statements, list(versions.items()))
+        if large:
+            self._jobs |= budget.load(order_large_jobs(large, work, request))
+        if not budget.passed_over:
+            return work
+        full = budget.without_room
+        if full and work.more:  # They may hide other work.
+            postpone_unprocessable_work(
+                conn,
+                [timer[0] for _, timer in work.timers if timer[0] in full],
+                [row[0] for row in work.executions if row[1] in full],
+                request.ahead_until + 5 * ROOM_RETRY_DELAY,
+            )
+        rest = omit_jobs(work, budget)
+        self._retry_at = request.now + (1 if rest.more else ROOM_RETRY_DELAY)
+        return rest
 
     def _count_unfinished_executions(
         self, timers: Sequence[tuple[bool, DueTimer]]

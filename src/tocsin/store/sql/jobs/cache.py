@@ -4,21 +4,26 @@ from collections.abc import Iterable, Sequence
 from threading import Lock
 
 import structlog
-from sqlalchemy import Connection
+from sqlalchemy import Connection, select
 
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
-from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.port.write_cost import JOBS_PER_READ
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import CHUNK, id_chunks, sorted_chunks
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.jobs.outlines import decoded_size, parse_outline
+from tocsin.store.sql.jobs.tables import jobs as job_table
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
 
 MAX_CACHED_SIZE = 16_384
 """A definition that is larger, by ``decoded_size``, is decoded each time it is needed."""
+
+_NAMESPACES = select(job_table.c.id, job_table.c.namespace).where(in_ids(job_table.c.id))
 
 
 def row_size(row: Row) -> int:
@@ -65,12 +70,27 @@ class JobCache:
             self._young, self._old = {}, {}
 
     def load(
-        self, conn: Connection, statements: Statements, versions: Sequence[tuple[str, int]]
+        self,
+        conn: Connection,
+        statements: Statements,
+        versions: Sequence[tuple[str, int]],
+        *,
+        outlines: bool = False,
     ) -> dict[str, Job]:
         """Return jobs by id and version, loading cache misses from the database.
 
         Omits missing jobs, and logs and omits unreadable ones. Completed jobs may appear active.
+        With ``outlines``, that is all that a large definition gives.
         """
+        found, large = self.load_small(conn, statements, versions)
+        for part in sorted_chunks(large, JOBS_PER_READ):
+            found |= self.decode_rows(statements.load_jobs(conn, part), outlines=outlines)
+        return found
+
+    def load_small(
+        self, conn: Connection, statements: Statements, versions: Sequence[tuple[str, int]]
+    ) -> tuple[dict[str, Job], dict[str, str]]:
+        """Like ``load``, but of a job that is too large to cache, return only its namespace."""
         found: dict[str, Job] = {}
         missing: list[str] = []
         with self._lock:
@@ -84,9 +104,20 @@ class JobCache:
                     found[job_id] = job
                 else:
                     missing.append(job_id)
-        if missing:
-            found.update(self._fetch_jobs(conn, statements, missing))
-        return found
+        large: dict[str, str] = {}
+        for start in range(0, len(missing), CHUNK):
+            ids = missing[start : start + CHUNK]
+            rows = statements.load_short_jobs(conn, ids)
+            small = [row for row in rows if row_size(row) <= MAX_CACHED_SIZE]
+            decoded = self.decode_rows(small)
+            self.put(decoded.values())
+            found |= decoded
+            if len(small) < len(ids):
+                for part in id_chunks(set(ids).difference(str(row[0]) for row in small)):
+                    large.update(
+                        (row[0], row[1]) for row in conn.execute(_NAMESPACES, {"ids": part})
+                    )
+        return found, large
 
     def decode_row(self, row: Row) -> Job:
         """Decode a job row, using the cache; raises ``StoreCorrupt`` if it is unreadable."""
@@ -119,14 +150,6 @@ class JobCache:
         found = self.decode_rows(rows)
         large = {str(row[0]) for row in rows if row_size(row) > MAX_CACHED_SIZE}
         self.put(job for job_id, job in found.items() if job_id not in large)
-        return found
-
-    def _fetch_jobs(
-        self, conn: Connection, statements: Statements, ids: Sequence[str]
-    ) -> dict[str, Job]:
-        found: dict[str, Job] = {}
-        for start in range(0, len(ids), CHUNK):
-            found |= self.keep_rows(list(statements.load_jobs(conn, ids[start : start + CHUNK])))
         return found
 
     def _insert_job(self, job: Job) -> None:

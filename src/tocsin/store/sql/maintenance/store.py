@@ -88,7 +88,8 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
             job = self._cache.peek(job_id)
             fits = job is not None and (job.spec.lane, job.spec.claim_when_due) == (lane, exact)
             versions.append((job_id, job.version if job is not None and fits else 0))
-        found = self._cache.load(conn, self._statements, versions)
+        # A large definition is not worth decoding for a connection.
+        found, _ = self._cache.load_small(conn, self._statements, versions)
         fires = [
             UpcomingFire(job=found[job_id], due_at=due_at, lane=lane, exact=bool(exact))
             for job_id, due_at, lane, exact in rows

@@ -14,9 +14,9 @@ from sqlalchemy import Connection, bindparam, delete, or_, select, update
 from tocsin.domain.executions.after_attempt import cancellation_reason
 from tocsin.domain.executions.model import Execution, State, close_execution
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job
 from tocsin.domain.pools.model import PoolLoad
 from tocsin.store.port import Claim, ClaimRequest
+from tocsin.store.sql.claims.definition_budget import DefinitionBudget
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK
@@ -130,12 +130,18 @@ class PoolAdmission:
     """Claims waiting executions in queue order, as far as their pools' limits allow."""
 
     def __init__(
-        self, conn: Connection, statements: Statements, cache: JobCache, request: ClaimRequest
+        self,
+        conn: Connection,
+        statements: Statements,
+        cache: JobCache,
+        request: ClaimRequest,
+        budget: DefinitionBudget,
     ) -> None:
         self._conn = conn
         self._statements = statements
         self._cache = cache
         self._request = request
+        self._budget = budget
         self._expiries_left = CHUNK
         self._uncleared: list[PoolKey] = []
         """The locked pools whose ended entries have yet to be deleted."""
@@ -317,9 +323,12 @@ class PoolAdmission:
         # A job that is being edited is skipped, so that its old definition does not run.
         job_ids = sorted({one.job_id for one in waiters})
         versions = {row.id: row.version for row in conn.execute(_LOCK_JOBS, {"ids": job_ids})}
-        definitions: dict[str, Job] = self._cache.load(
-            conn, self._statements, list(versions.items())
-        )
+        definitions, large = self._cache.load_small(conn, self._statements, list(versions.items()))
+        if large:
+            in_order = dict.fromkeys(waiter.job_id for waiter in waiters if waiter.job_id in large)
+            definitions |= self._budget.load((job_id, large[job_id]) for job_id in in_order)
+            left = (large.keys() - definitions.keys()) & self._budget.passed_over
+            versions = {job_id: at for job_id, at in versions.items() if job_id not in left}
         claims: dict[PoolKey, list[Claim]] = defaultdict(list)
         cancelled: list[Execution] = []
         released: list[str] = []

@@ -25,7 +25,7 @@ class Jobs:
         self.stored = {one.id: one for one in stored}
         self.read: list[str] = []
 
-    def load_jobs(self, _conn: object, ids: Sequence[str]) -> Sequence[Row]:
+    def load_short_jobs(self, _conn: object, ids: Sequence[str]) -> Sequence[Row]:
         self.read += ids
         return [row_of(self.stored[one]) for one in ids]
 

@@ -1,0 +1,53 @@
+"""Limits on the definitions that a claim decodes because they are too large for the cache."""
+
+from collections import Counter
+from collections.abc import Iterable, Mapping
+
+from sqlalchemy import Connection
+
+from tocsin.domain.jobs.model import Job
+from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.cache import JobCache, row_size
+
+MAX_DECODED = 2 << 20
+"""No further definition is decoded after so many bytes. The largest has 5 MB."""
+
+MAX_HELD = 128 << 20
+MAX_HELD_PER_NAMESPACE = 32 << 20
+"""The bytes of large definitions that a node's claims may hold, give or take one request."""
+
+
+class DefinitionBudget:
+    """Decodes large definitions for one claim transaction, and notes those that it leaves."""
+
+    def __init__(
+        self, conn: Connection, statements: Statements, cache: JobCache, held: Mapping[str, int]
+    ) -> None:
+        self._conn = conn
+        self._statements = statements
+        self._cache = cache
+        self._held = held
+        self.sizes: dict[str, int] = {}
+        """The ``decoded_size`` of the large definitions that were loaded, by job id."""
+        self.passed_over: set[str] = set()
+        """The jobs that were not loaded."""
+        self.without_room: set[str] = set()
+        """Those of them that must wait until the node holds less."""
+
+    def load(self, large: Iterable[tuple[str, str]]) -> dict[str, Job]:
+        """Load jobs by id and namespace, in order, as far as the limits allow."""
+        found: dict[str, Job] = {}
+        held, decoded = Counter(self._held), 0
+        for job_id, namespace in large:
+            if held[namespace] >= MAX_HELD_PER_NAMESPACE or held.total() >= MAX_HELD:
+                self.without_room.add(job_id)
+                self.passed_over.add(job_id)
+            elif decoded >= MAX_DECODED:
+                self.passed_over.add(job_id)
+            else:
+                for row in self._statements.load_jobs(self._conn, [job_id]):
+                    size = self.sizes[job_id] = row_size(row)
+                    decoded += size
+                    held[namespace] += size
+                    found |= self._cache.decode_rows([row])
+        return found

@@ -1,0 +1,128 @@
+"""Claims decode few large definitions at once, and nothing else about a fire decodes any."""
+
+import pytest
+from msgspec.structs import replace
+
+from tests.conformance.pools.waiters import add_due, started
+from tests.support.build import HOUR, NOW, SECOND, at, fail, job, triggered
+from tests.support.drive import claim, join, record, trigger
+from tests.support.pools import put_pool
+from tocsin.domain.jobs.model import Overlap
+from tocsin.domain.targets.http import HttpTarget
+from tocsin.engine.buffer import ClaimBuffer
+from tocsin.engine.held_definitions import HeldDefinitions
+from tocsin.store.port import ClaimScope
+
+BODY = [[]] * 35_000
+"""It takes more memory than one claim decodes."""
+
+FULL = {"default": 32 << 20}
+KINDS = pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.SKIP])
+
+
+@pytest.fixture(autouse=True)
+async def _node(store):
+    await join(store)
+
+
+@pytest.fixture
+def decoded(monkeypatch):
+    """Gets an entry whenever a large body is decoded."""
+    decode, bodies = HttpTarget.from_json, []
+
+    def count(data):
+        if data.get("body"):
+            bodies.append(len(data["body"]))
+        return decode(data)
+
+    monkeypatch.setattr(HttpTarget, "from_json", count)
+    return bodies
+
+
+def large(name, due=NOW, body=BODY, **fields):
+    small = job(name, at(due), **fields)
+    target = HttpTarget.from_json(small.spec.target.to_json() | {"body": body})
+    return replace(small, spec=replace(small.spec, target=target))
+
+
+@KINDS
+async def test_large_jobs_are_claimed_in_turn_and_small_ones_at_once(store, decoded, overlap):
+    jobs = [large(f"large-{number}", NOW - 9 + number, overlap=overlap) for number in range(3)]
+    await add_due(store, *jobs, job("small", at(NOW), overlap=overlap))
+    for names in (["large-0", "small"], ["large-1"], ["large-2"]):
+        decoded.clear()
+        claimed = await claim(store)
+        assert [each.job.name for each in claimed.claims] == names
+        assert claimed.claims[0].job.spec.target == jobs[0].spec.target
+        assert len(decoded) == 1
+        assert claimed.more == (names != ["large-2"])
+
+
+async def test_a_scope_resumes_at_the_large_job_that_was_left(store):
+    jobs = [large(name, NOW + HOUR) for name in ("first", "second")]
+    await add_due(store, *jobs)
+    for due, manual in enumerate(jobs, NOW - 5):
+        await trigger(store, triggered(manual, due))
+    scope = ClaimScope(skipped_namespaces=frozenset({"busy"}), since=0, ahead_since=0)
+    assert (await claim(store, scope=scope)).resume_at == NOW - 4
+    assert await started(store) == ["second"]
+
+
+async def test_a_pool_admits_large_jobs_in_turn(store, decoded):
+    await put_pool(store, concurrency=10)
+    await add_due(store, *(large(f"large-{ms}", NOW - 9 + ms, pool="db") for ms in range(3)))
+    for _ in range(3):
+        await claim(store, exact_limit=0)
+    names = []
+    for _ in range(5):
+        decoded.clear()
+        names += [each.job.name for each in (await claim(store)).claims]
+        assert len(decoded) <= 2
+    assert names == ["large-0", "large-1", "large-2"]
+
+
+async def test_a_namespace_that_holds_its_share_waits_and_another_does_not(store):
+    await add_due(store, large("own", NOW - 1), large("other", namespace="quiet"))
+    claimed = await claim(store, held_bytes=FULL)
+    assert [each.job.name for each in claimed.claims] == ["other"]
+    assert claimed.wake_at < NOW + SECOND
+    assert await started(store, held_bytes={"many": 128 << 20}) == []
+    assert await started(store) == ["own"]
+
+
+@KINDS
+async def test_large_jobs_without_room_do_not_hide_a_small_one(store, monkeypatch, overlap):
+    monkeypatch.setattr("tocsin.store.sql.claims.candidates.EXTRA_CANDIDATES", 1)
+    jobs = [large(f"large-{ms}", NOW - 9 + ms, [[]] * 300, overlap=overlap) for ms in range(4)]
+    await add_due(store, *jobs, job("small", at(NOW), overlap=overlap))
+    limits = {"limit": 1, "exact_limit": 1, "held_bytes": FULL}
+    assert [name for _ in range(3) for name in await started(store, **limits)] == ["small"]
+    later = (await claim(store, NOW + 5 * SECOND)).claims
+    assert sorted(each.execution.due - NOW for each in later) == [-9, -8, -7, -6]
+
+
+async def test_a_definition_is_held_until_its_claim_leaves_the_buffer(store):
+    await add_due(store, large("large"), job("small", at(NOW)))
+    claimed, buffer = await claim(store), ClaimBuffer(many_of_job=10)
+    held = HeldDefinitions(buffer)
+    for each in claimed.claims:
+        buffer.add(each)
+    held.add(claimed)
+    assert held.by_namespace()["default"] > 64 * len(BODY)
+    buffer.drop(next(each.execution.id for each in claimed.claims if each.job.name == "large"))
+    assert not held.by_namespace()
+
+
+async def test_the_forecast_results_and_alerts_decode_no_large_definition(store, decoded):
+    await add_due(store, large("large"))
+    decoded.clear()
+    await store.upcoming_fires(
+        after=NOW - 1, until=NOW, skip_lanes=frozenset(), per_lane=10, limit=10
+    )
+    assert not decoded
+    for now in (NOW, NOW + HOUR, NOW + 2 * HOUR):
+        claims = (await claim(store, now)).claims
+        decoded.clear()
+        await record(store, *(fail(each, now) for each in claims))
+        await store.reconcile_alerts(now, full=True)
+        assert not decoded
