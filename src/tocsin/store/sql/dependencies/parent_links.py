@@ -34,6 +34,7 @@ link = job_parents.c
 
 # Prebuilt: building these statements takes longer than running them.
 _LINKS = select(job_parents).where(in_ids(link.job_id)).order_by(link.job_id, link.position)
+_PARENT_IDS = select(link.job_id, link.parent_id).where(in_ids(link.job_id))
 _UNLINK = delete(job_parents).where(in_ids(link.job_id))
 _CHILDREN = (
     select(link.job_id)
@@ -193,16 +194,19 @@ class ParentLinks:
         # Only a job with children can be part of a cycle.
         suspects = [job_id for job_id in sorted(job_ids) if has_children(self._conn, job_id)]
         parents: dict[str, list[str]] = {}
+        ancestors: set[str] = set()
         level = set(suspects)
         while level:
             parents.update({job_id: [] for job_id in level})
-            rows = self._load_rows(level)
-            for row in rows:
-                parents[row.job_id].append(row.parent_id)
-            level = {row.parent_id for row in rows} - parents.keys()
+            for part in sorted_chunks(level):
+                for job_id, parent_id in self._conn.execute(_PARENT_IDS, {"ids": part}).all():
+                    parents[job_id].append(parent_id)
+            above = {parent_id for job_id in level for parent_id in parents[job_id]}
+            ancestors |= above
+            level = above - parents.keys()
             if within is not None:
                 level &= within
-        if any(find_cycle(job_id, parents) for job_id in suspects):
+        if any(find_cycle(job_id, parents) for job_id in suspects if job_id in ancestors):
             raise cycle_error()
 
     def mark_edited(self, before: Job | Monitor, followed: Collection[str], now: Millis) -> bool:
