@@ -256,6 +256,13 @@ class AlertPolicy:
     channels: tuple[RoutableChannel, ...] = ()
     boards: tuple[BoardRoute, ...] = ()
 
+    def compile_patterns(self) -> None:
+        """Fill ``fnmatch``'s cache, which can take most of a second, before an alert needs it."""
+        scopes = [rule.scope for rule in self.rules] + [silence.scope for silence in self.silences]
+        for scope in scopes:
+            for pattern in find_patterns(scope.names):
+                fnmatchcase("", pattern)
+
     def rule_for(self, subject: Subject) -> Rule:
         """Return the first rule that matches a job or monitor, or the default rule."""
         return next((rule for rule in self.rules if rule.scope.matches(subject)), DEFAULT_RULE)

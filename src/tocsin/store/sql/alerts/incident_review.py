@@ -14,7 +14,7 @@ from tocsin.domain.alerts.subjects import refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_subjects
-from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
@@ -46,7 +46,7 @@ def review_due_incidents(tx: Transaction, now: Millis) -> bool:
     infos = load_subjects(
         conn, tx.statements, tx.cache, [one for part in down.values() for one in part]
     )
-    policies = load_policies(conn)
+    policies = StoredPolicies(conn)
     reviewed, edited = [], []
     for state in states:
         policy = policies.get(state.namespace, AlertPolicy())

@@ -16,7 +16,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis, format_instant
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.alerts.incidents import query_incidents
-from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.tables import OPEN, STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
@@ -71,7 +71,7 @@ def load_grouping_input(
         subjects=infos,
         memberships=memberships,
         incidents=list((states | joinable).values()),
-        policies=load_policies(conn),
+        policies=StoredPolicies(conn),
     )
 
 

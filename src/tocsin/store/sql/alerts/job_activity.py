@@ -17,7 +17,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.alerts.job_deadlines import lost_periods
-from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.tables import (
     NOT_RECOVERED,
     STILL_DOWN,
@@ -108,7 +108,7 @@ def load_activities(
     failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}
     subjects = {one.id: one for one in SUBJECT.load_readable(conn.scalars(_DOWN, batch))}
     dismissed = {row[0]: row[1] for row in conn.execute(_DISMISSED, batch)}
-    policies, pools = load_policies(conn), PoolWaits(conn, now)
+    policies, pools = StoredPolicies(conn), PoolWaits(conn, now)
     found = []
     for job_id in ids:
         job, row = definitions.get(job_id), deadlines.get(job_id)

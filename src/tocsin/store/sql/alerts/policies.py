@@ -1,11 +1,12 @@
 """Loading of alert policies from rules, silences and channels."""
 
 from collections import defaultdict
-from collections.abc import Callable, Iterable, Mapping, Sequence
-from typing import Any, TypeVar
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any
 
 import structlog
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection, bindparam, select
+from typing_extensions import override
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
@@ -13,70 +14,107 @@ from tocsin.domain.alerts.rules_and_silences import (
     AlertPolicy,
     BoardRoute,
     RoutableChannel,
+    Rule,
     Silence,
 )
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
-from tocsin.store.sql.common.rows import load_json, sanitize_text
+from tocsin.store.sql.common.rows import UNREADABLE, load_json, sanitize_text
 from tocsin.store.sql.resources.large_documents import load_record
 from tocsin.store.sql.resources.tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
-T = TypeVar("T")
+_KINDS = (DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE, DocumentKind.BOARD)
+_IN_POLICY = documents.c.kind.in_([kind.value for kind in _KINDS])
+_NAMESPACES = select(documents.c.namespace).where(_IN_POLICY).distinct()
+_OF_NAMESPACE = (
+    select(documents.c.kind, documents.c.name, documents.c.enabled, documents.c.data)
+    .where(_IN_POLICY, documents.c.namespace == bindparam("space"))
+    .order_by(documents.c.kind, documents.c.name)
+)
+
+_decoded: dict[str, dict[tuple[str, str, int], Any]] = {}
+"""Each namespace's documents as last decoded, by kind, name and the hash of their JSON.
+
+A version would not do: a calendar's edit changes silences without one, and a name can be reused.
+"""
+
+
+class StoredPolicies(Mapping[str, AlertPolicy]):
+    """The alert policies within one transaction. Each is loaded when it is first needed."""
+
+    def __init__(self, conn: Connection) -> None:
+        self._conn = conn
+        self._loaded: dict[str, AlertPolicy | None] = {}
+
+    @override
+    def __getitem__(self, namespace: str) -> AlertPolicy:
+        if namespace not in self._loaded:
+            self._loaded[namespace] = _load_policy(self._conn, namespace)
+        if (policy := self._loaded[namespace]) is None:
+            raise KeyError(namespace)
+        return policy
+
+    @override
+    def __iter__(self) -> Iterator[str]:
+        return iter(self._conn.scalars(_NAMESPACES).all())
+
+    @override
+    def __len__(self) -> int:
+        return sum(1 for _ in self)
 
 
 def load_policies(conn: Connection) -> dict[str, AlertPolicy]:
-    """Build each namespace's alert policy from its stored configuration documents."""
-    stored = load_documents(
-        conn,
-        None,
-        DocumentKind.CHANNEL,
-        DocumentKind.RULE,
-        DocumentKind.SILENCE,
-        DocumentKind.BOARD,
+    """Load every namespace's alert policy, which is too slow for a write transaction."""
+    names = conn.scalars(_NAMESPACES).all()
+    for gone in _decoded.copy().keys() - names:
+        _decoded.pop(gone, None)
+    return {name: policy for name in names if (policy := _load_policy(conn, name)) is not None}
+
+
+def _load_policy(conn: Connection, namespace: str) -> AlertPolicy | None:
+    """Build a policy from its documents, skipping bad ones so that they cannot block all alerts."""
+    before, decoded = _decoded.get(namespace, {}), {}
+    by_kind: dict[str, list[Any]] = defaultdict(list)
+    for kind, name, enabled, data in conn.execute(
+        _OF_NAMESPACE, {"space": sanitize_text(namespace)}
+    ):
+        parts = by_kind[kind]
+        if kind == DocumentKind.CHANNEL:
+            is_default = bool(load_json(data).get("default"))
+            parts.append(RoutableChannel(name=name, default=is_default, enabled=bool(enabled)))
+        elif enabled:
+            key = kind, name, hash(data)
+            if (part := before.get(key) or _parse_document(kind, name, data)) is not None:
+                decoded[key] = part
+                parts.append(part)
+    if not by_kind:
+        return None
+    _decoded[namespace] = decoded
+    rules = by_kind[DocumentKind.RULE]
+    return AlertPolicy(
+        rules=tuple(sorted(rules, key=lambda rule: (rule.position, rule.name))),
+        silences=tuple(by_kind[DocumentKind.SILENCE]),
+        boards=tuple(by_kind[DocumentKind.BOARD]),
+        channels=tuple(by_kind[DocumentKind.CHANNEL]),
     )
-    by_kind: dict[tuple[str, DocumentKind], list[Document]] = defaultdict(list)
-    for document in stored:
-        by_kind[document.namespace, document.kind].append(document)
-    found = {}
-    for namespace in {document.namespace for document in stored}:
-        rules = _parse_enabled_documents(by_kind[namespace, DocumentKind.RULE], rule_from_json)
-        found[namespace] = AlertPolicy(
-            rules=tuple(sorted(rules, key=lambda rule: (rule.position, rule.name))),
-            silences=tuple(
-                _parse_enabled_documents(by_kind[namespace, DocumentKind.SILENCE], _parse_silence)
-            ),
-            boards=tuple(
-                _parse_enabled_documents(by_kind[namespace, DocumentKind.BOARD], _parse_board)
-            ),
-            channels=tuple(
-                RoutableChannel(
-                    name=one.name, default=bool(one.data.get("default")), enabled=one.enabled
-                )
-                for one in by_kind[namespace, DocumentKind.CHANNEL]
-            ),
+
+
+def _parse_document(kind: str, name: str, text: str) -> Rule | Silence | BoardRoute | None:
+    try:
+        data = load_json(text)
+        if kind == DocumentKind.RULE:
+            return rule_from_json(name, data)
+        return _parse_silence(name, data) if kind == DocumentKind.SILENCE else _parse_board(data)
+    except UNREADABLE as error:
+        log.error(  # noqa: TRY400  # it names the document
+            "document.unreadable", kind=kind, name=name, error=repr(error)
         )
-    return found
+        return None
 
 
-def _parse_enabled_documents(
-    stored: Iterable[Document], read: Callable[[str, Mapping[str, Any]], T]
-) -> list[T]:
-    """Parse enabled documents, skipping bad ones so that they cannot block all alerts."""
-    found = []
-    for one in stored:
-        try:
-            if one.enabled:
-                found.append(read(one.name, one.data))
-        except (ValueError, KeyError, TypeError, AttributeError) as error:
-            log.error(  # noqa: TRY400  # it names the document
-                "document.unreadable", kind=str(one.kind), name=one.name, error=repr(error)
-            )
-    return found
-
-
-def _parse_board(_name: str, data: Mapping[str, Any]) -> BoardRoute:
+def _parse_board(data: Mapping[str, Any]) -> BoardRoute:
     window = DailyWindow.parse(data["window"], timezone=data["timezone"], days=data["days"])
     return BoardRoute(channel=data["channel"], tags=tuple(data["tags"]), window=window)
 

@@ -50,7 +50,7 @@ from tocsin.store.sql.alerts.incidents import (
     save_incidents,
 )
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
-from tocsin.store.sql.alerts.policies import load_documents, load_policies
+from tocsin.store.sql.alerts.policies import StoredPolicies, load_documents, load_policies
 from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
     add_signals,
@@ -153,6 +153,8 @@ class SqlAlerts(StoreBase, AlertStore):
     @read_transaction
     def refresh_policies(self, conn: Connection) -> Mapping[str, AlertPolicy]:
         policies = load_policies(conn)
+        for policy in policies.values():
+            policy.compile_patterns()
         limits = RunLimits.from_rules(rule for policy in policies.values() for rule in policy.rules)
         self._cache.limits = NO_LIMITS if limits == NO_LIMITS else limits
         return policies
@@ -245,7 +247,7 @@ class SqlAlerts(StoreBase, AlertStore):
         if not found:
             return None
         if (after := change(found[0])) != found[0]:
-            save_incidents(tx, [after], load_policies(conn), after.updated_at)
+            save_incidents(tx, [after], StoredPolicies(conn), after.updated_at)
             if not after.open:
                 request_full_sweep(tx, after.updated_at)
             write_audit(conn, self._statements, audit)

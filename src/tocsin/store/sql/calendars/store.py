@@ -45,6 +45,11 @@ from tocsin.store.sql.stats import counters
 MAX_NAMED = 5
 
 _UPDATE_JOB = update(jobs).where(jobs.c.id == bindparam("key"))
+_UPDATE_SILENCE = update(documents).where(
+    documents.c.kind == DocumentKind.SILENCE.value,
+    documents.c.namespace == bindparam("space"),
+    documents.c.name == bindparam("key"),
+)
 _UPDATE_MONITOR = update(monitors).where(monitors.c.id == bindparam("key"))
 
 
@@ -65,10 +70,13 @@ def update_silences(conn: Connection, calendar: Document) -> None:
     days = decode_open_days(str(calendar.data["open_days"]))
     silences = {"kind": DocumentKind.SILENCE.value, "namespace": namespace}
     conn.execute(select(documents.c.name).filter_by(**silences).with_for_update())
+    rows = []
     for document, schedule in load_calendar_silences(conn, namespace, name):
         recurring = edit_schedule(schedule, days, now + 1).schedule.to_stored_json()
         data = dump_json({**document.data, "recurring": recurring})
-        conn.execute(update(documents).filter_by(**silences, name=document.name).values(data=data))
+        rows.append({"space": namespace, "key": document.name, "data": data})
+    if rows:
+        conn.execute(_UPDATE_SILENCE, rows)
 
 
 def update_users(

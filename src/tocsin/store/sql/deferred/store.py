@@ -33,7 +33,7 @@ from tocsin.store.port.deferred import (
     UpcomingAttempt,
 )
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
-from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.claims.held_executions import load_jobs_for_rows
 from tocsin.store.sql.common.base import (
     StoreBase,
@@ -299,7 +299,7 @@ class SqlDeferred(StoreBase, DeferredStore):
         if available_at is not None and now - int(available_at) > SHORTEST_OUTAGE:
             return []
         since = conn.scalar(_LAST_OUTAGE_END, {"now": now}) or 0
-        policies, registered = load_policies(conn), cache(partial(load_namespace_runners, conn))
+        policies, registered = StoredPolicies(conn), cache(partial(load_namespace_runners, conn))
         changes = []
         # Lock all executions, in id order, before any of the counters.
         for key, number, namespace in sorted(conn.execute(_DUE.limit(limit), {"now": now})):

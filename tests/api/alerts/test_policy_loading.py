@@ -1,0 +1,80 @@
+"""An alert decodes only the rules and silences of its namespace that have changed."""
+
+import fnmatch
+from dataclasses import replace
+from uuid import uuid4
+
+import pytest
+from sqlalchemy import Engine, event
+
+from tests.api.resources.plans import API
+from tocsin.store.port.documents import DocumentKind
+from tocsin.store.sql.alerts import policies
+
+
+@pytest.fixture
+def decoded(monkeypatch):
+    """The names of the rules that are decoded for a policy."""
+    decode, names = policies.rule_from_json, []
+
+    def record(name, data):
+        names.append(name)
+        return decode(name, data)
+
+    monkeypatch.setattr(policies, "rule_from_json", record)
+    return names
+
+
+async def fail(api, monitor):
+    await api.ask("PUT", f"{API}/monitors/{monitor}", status=201, json={})
+    await api.ask(
+        "POST", f"{API}/monitors/{monitor}/reports", status=202, json={"status": "failed"}
+    )
+
+
+async def test_an_alert_decodes_no_rule_of_another_namespace(api, decoded):
+    await api.ask("PUT", f"{API}/rules/mine", status=201, json={})
+    (rule,) = await api.store.list_documents("default", DocumentKind.RULE)
+    await api.store.put_document(replace(rule, namespace="loud", name="theirs"), if_version=None)
+    await fail(api, "feed")
+    assert "theirs" not in decoded
+
+
+async def test_a_rule_is_decoded_again_only_after_an_edit(api, decoded):
+    await api.ask("PUT", f"{API}/rules/kept", status=201, json={"when": {"names": ["first"]}})
+    await api.ask("PUT", f"{API}/rules/edited", status=201, json={"when": {"names": ["second"]}})
+    await fail(api, "first")
+    decoded.clear()
+    edit = {"when": {"names": ["second"]}, "severity": "info"}
+    await api.ask("PUT", f"{API}/rules/edited", json=edit)
+    await fail(api, "second")
+    assert decoded == ["edited"]
+    assert "info" in {item["severity"] for item in (await api.get(f"{API}/incidents"))["items"]}
+
+
+async def test_patterns_are_compiled_by_the_refresh_and_not_by_the_alert(api, monkeypatch):
+    await api.ask("PUT", f"{API}/rules/a", status=201, json={"when": {"names": [f"{uuid4()}*"]}})
+    await api.store.refresh_policies()
+    translate, compiled = fnmatch.translate, []
+    monkeypatch.setattr(fnmatch, "translate", lambda text: compiled.append(text) or translate(text))
+    await fail(api, "feed")
+    assert not compiled
+
+
+async def test_a_calendars_silences_are_written_with_one_statement(api):
+    await api.ask("PUT", f"{API}/calendars/office", status=201, json={})
+    silence = {"recurring": {"cron": "0 3 * * *", "calendar": "office"}, "duration": "1h"}
+    for name in "abc":
+        await api.ask("PUT", f"{API}/silences/{name}", status=201, json=silence)
+    updates = []
+
+    def count(_conn, _cursor, statement, *_):
+        if statement.startswith("UPDATE documents SET data"):
+            updates.append(statement)
+
+    event.listen(Engine, "before_cursor_execute", count)
+    try:
+        await api.ask("PUT", f"{API}/calendars/office", json={"closed": ["2031-01-02"]})
+    finally:
+        event.remove(Engine, "before_cursor_execute", count)
+    assert len(updates) == 1
