@@ -21,6 +21,9 @@ from tocsin.services.secrets.cache import Vault
 MAX_CACHED_TARGETS = 100_000
 """Maximum compiled targets in the cache, which holds only those of frequent jobs."""
 
+MAX_COMPILED_SIZE = 1 << 20
+"""A larger target is not cached, because a few would displace all others."""
+
 COMPILED_BYTES = 2**25
 """Maximum total size of the cached targets."""
 
@@ -54,7 +57,8 @@ class RequestComposer:
         compiled = CompiledTarget(target)
         if not job.spec.schedule.is_frequent:
             return compiled
-        size = compiled.size
+        if (size := compiled.size) > MAX_COMPILED_SIZE:
+            return compiled
         if (
             len(self._compiled) >= MAX_CACHED_TARGETS
             or self._compiled_bytes + size > COMPILED_BYTES

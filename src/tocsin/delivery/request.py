@@ -98,7 +98,11 @@ class CompiledTarget:
         """The approximate size in bytes."""
         target = self.target
         body = self._body if isinstance(self._body, bytes) else str(target.body)
-        return len(target.url) + sum(len(n) + len(v) for n, v in target.headers) + len(body)
+        size = len(target.url) + sum(len(n) + len(v) for n, v in target.headers) + len(body)
+        if isinstance(body, bytes) and target.body_kind is _JSON:
+            # The target keeps the decoded body too.
+            size += 64 * (body.count(b"[") + body.count(b"{"))
+        return size
 
     def url(self, values: Mapping[str, str]) -> str:
         """Return the target URL with its placeholders filled in and percent-encoded."""
