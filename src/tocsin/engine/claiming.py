@@ -102,7 +102,7 @@ class Claimer:
             capabilities=self.dispatcher.capabilities,
             yielding=self.dispatcher.yielding,
             scope=scope,
-            held_bytes=self.dispatcher.capacity.definitions.by_namespace(),
+            held_bytes=self.dispatcher.capacity.definitions.by_namespace(self.clock.monotonic()),
         )
         with self._track_ownership_change(ahead + exact):
             if turns is not None and (turn := turns.next_turn(request)) is not None:
@@ -162,7 +162,7 @@ class Claimer:
                 # Publish before their replacements start.
                 self._bus.publish(ExecutionsChanged(executions=claimed.closed))
             await self._buffer_claims(incarnation, claimed.claims, fetch)
-            self.dispatcher.capacity.definitions.add(claimed)
+            self.dispatcher.capacity.definitions.add(claimed, self.clock.monotonic())
         skipped = None if request.scope is None else request.scope.skipped_namespaces
         source = (request.ahead_limit > 0, skipped)
         self.dispatcher.backlog.note_claim(source, claimed, request.now)

@@ -101,16 +101,19 @@ async def test_large_jobs_without_room_do_not_hide_a_small_one(store, monkeypatc
     assert sorted(each.execution.due - NOW for each in later) == [-9, -8, -7, -6]
 
 
-async def test_a_definition_is_held_until_its_claim_leaves_the_buffer(store):
+async def test_a_definition_is_held_until_its_claim_leaves_and_for_a_second(store):
     await add_due(store, large("large"), job("small", at(NOW)))
     claimed, buffer = await claim(store), ClaimBuffer(many_of_job=10)
     held = HeldDefinitions(buffer)
     for each in claimed.claims:
         buffer.add(each)
-    held.add(claimed)
-    assert held.by_namespace()["default"] > 64 * len(BODY)
+    held.add(claimed, 0)
+    assert held.by_namespace(60)["default"] > 64 * len(BODY)
     buffer.drop(next(each.execution.id for each in claimed.claims if each.job.name == "large"))
-    assert not held.by_namespace()
+    assert not held.by_namespace(60)
+    held.add(claimed, 60)
+    assert held.by_namespace(60.5)
+    assert not held.by_namespace(61)
 
 
 async def test_the_forecast_results_and_alerts_decode_no_large_definition(store, decoded):
