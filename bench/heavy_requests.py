@@ -8,6 +8,8 @@ from typing import Any
 
 import orjson
 
+from tocsin.domain.alerts.rules_and_silences import MAX_PATTERNS
+
 API = "/api/v1"
 MIB = 1_048_576
 YEARLY = {"cron": "0 0 1 1 *"}
@@ -177,7 +179,8 @@ def phases(
 
     def many_rules() -> Sequence[Request]:
         def rule(number: int) -> Request:
-            names = [f"{number}-{at}-{'x' * 80}{'*' * (at < 2)}" for at in range(100)]
+            wildcard = "*" * (number >= 990 * scale - MAX_PATTERNS // 100)
+            names = [f"{number}-{at}-{'x' * 80}{wildcard}" for at in range(100)]
             return _request("100 names", "PUT", f"/rules/r{number}", {"when": {"names": names}})
 
         return [
@@ -201,7 +204,7 @@ def phases(
     yield "batches", batches
     yield "calendar edits", calendar_edits
     yield "large definitions", large_definitions
-    yield "many children", lambda: family("wide", 30_000)
+    yield "many children", lambda: family("many", 30_000)
     yield "large children", large_children
     yield "large calendars", large_calendars
     yield "many rules", many_rules

@@ -54,8 +54,10 @@ from tocsin.store.sql.periods.reader import read_periods_in
 WAITS_PER_TRANSACTION = 500
 
 EDITS_PER_TRANSACTION = 100
-"""Children that follow an edit in its own transaction, and then in each later one. They are fewer
-if they or their parents are large."""
+"""Children that follow an edit in its own transaction; fewer if they or their parents are large."""
+
+STALE_PER_TRANSACTION = 5
+"""The same for each later one. Beside a busy thread, each of a child's 15 statements takes 1 ms."""
 
 
 class SqlDependencies(SqlJobs, DependencyStore):
@@ -97,7 +99,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
     @engine_transaction
     def check_dependencies(self, tx: Transaction, *, now: Millis) -> bool:
         due = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
-        stale = list_stale_children(tx.conn, EDITS_PER_TRANSACTION)
+        stale = list_stale_children(tx.conn, STALE_PER_TRANSACTION)
         if due or stale:
             work = tx.dependency_work(now)
             work.due += due
@@ -105,7 +107,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         costs = accumulate(measure_follow(tx.conn, job_id) for job_id in stale)
         return (
             len(due) == WAITS_PER_TRANSACTION
-            or len(stale) == EDITS_PER_TRANSACTION
+            or len(stale) == STALE_PER_TRANSACTION
             or any(cost >= MAX_FOLLOW_COST for cost in costs)
         )
 

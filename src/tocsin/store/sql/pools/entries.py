@@ -35,6 +35,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import lock_unfinished_executions
+from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries, pool_states
 from tocsin.store.sql.resources.tables import documents
 
@@ -257,8 +258,8 @@ def delete_ended_entries(tx: Transaction, ids: Sequence[str], _now: Millis) -> N
 
 def _parse_pool_name(spec: str) -> str | None:
     try:
-        return load_json(spec).get("pool") if '"pool":' in spec else None
-    except (ValueError, AttributeError):
+        return parse_outline(spec).get("pool") if '"pool":' in spec else None
+    except (ValueError, AttributeError, KeyError):
         return ""  # A corrupt definition may have had any pool.
 
 
