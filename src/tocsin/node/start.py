@@ -36,8 +36,9 @@ from tocsin.telemetry.logging import configure_logging, flush_logging
 
 log = structlog.stdlib.get_logger("tocsin")
 
-GC_THRESHOLDS = (50_000, 20, 20)
-"""Higher than Python's defaults, which would repeatedly scan a batch's many acyclic objects."""
+GC_THRESHOLDS = (50_000, 3, 1_000)
+"""Python's defaults would repeatedly scan a batch's many acyclic objects. A collection stops all
+threads, so those of the middle generation are kept small, and full ones rare."""
 
 SWITCH_INTERVAL = 0.001
 """The GIL switch interval in seconds; with the default, store threads delay calls by 5 ms."""
