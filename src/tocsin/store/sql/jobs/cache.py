@@ -14,13 +14,13 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, id_chunks, sorted_chunks
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.outlines import decoded_size, parse_outline
+from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE, decoded_size, parse_outline
 from tocsin.store.sql.jobs.tables import jobs as job_table
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
 
-MAX_CACHED_SIZE = 16_384
+MAX_CACHED_SIZE = MAX_WHOLE_SIZE
 """A definition that is larger, by ``decoded_size``, is decoded each time it is needed."""
 
 _NAMESPACES = select(job_table.c.id, job_table.c.namespace).where(in_ids(job_table.c.id))
