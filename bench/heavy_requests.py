@@ -8,8 +8,6 @@ from typing import Any
 
 import orjson
 
-from tocsin.domain.alerts.rules_and_silences import MAX_PATTERNS
-
 API = "/api/v1"
 MIB = 1_048_576
 YEARLY = {"cron": "0 0 1 1 *"}
@@ -178,18 +176,28 @@ def phases(
         ]
 
     def many_rules() -> Sequence[Request]:
-        def rule(number: int) -> Request:
-            wildcard = "*" * (number >= 990 * scale - MAX_PATTERNS // 100)
-            names = [f"{number}-{at}-{'x' * 80}{wildcard}" for at in range(100)]
-            return _request("100 names", "PUT", f"/rules/r{number}", {"when": {"names": names}})
+        def selecting(kind: str) -> list[dict[str, Any]]:
+            # Each pattern fits the monitor's name up to its last characters, so all of it is read.
+            return [
+                {
+                    "name": f"r{number}",
+                    "when": {"names": [f"{'*x' * 45}*{kind}{number}-{at}" for at in range(100)]},
+                }
+                for number in range(int(1_000 * scale))
+            ]
 
+        def failure(number: int) -> Iterator[Request]:
+            path = f"/monitors/{'x' * 90}{number}"
+            yield _request("a monitor", "PUT", path, {})
+            for status in ("failed", "succeeded", "failed"):
+                yield _request("all rules", "POST", f"{path}/reports", {"status": status})
+
+        rules, silences = selecting("r"), selecting("s")
         return [
-            *map(rule, range(int(990 * scale))),
-            _request("a monitor", "PUT", "/monitors/ruled", {}),
-            *(
-                _request("all rules", "POST", "/monitors/ruled/reports", {"status": status})
-                for status in ("failed", "succeeded")
-            ),
+            file("200,000 patterns", "/apply", "rules", rules=rules, silences=silences),
+            *(request for number in range(2) for request in failure(number)),
+            *(_request("all rules", "GET", path) for path in ("/rules", "/silences") * 10),
+            *[_request("all silences", "GET", "/incidents")] * 2,
         ]
 
     def deletions() -> Sequence[Request]:

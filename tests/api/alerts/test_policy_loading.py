@@ -1,8 +1,6 @@
 """An alert decodes only the rules and silences of its namespace that have changed."""
 
-import fnmatch
 from dataclasses import replace
-from uuid import uuid4
 
 import pytest
 from sqlalchemy import Engine, event
@@ -50,15 +48,6 @@ async def test_a_rule_is_decoded_again_only_after_an_edit(api, decoded):
     await fail(api, "second")
     assert decoded == ["edited"]
     assert "info" in {item["severity"] for item in (await api.get(f"{API}/incidents"))["items"]}
-
-
-async def test_patterns_are_compiled_by_the_refresh_and_not_by_the_alert(api, monkeypatch):
-    await api.ask("PUT", f"{API}/rules/a", status=201, json={"when": {"names": [f"{uuid4()}*"]}})
-    await api.store.refresh_policies()
-    translate, compiled = fnmatch.translate, []
-    monkeypatch.setattr(fnmatch, "translate", lambda text: compiled.append(text) or translate(text))
-    await fail(api, "feed")
-    assert not compiled
 
 
 async def test_a_calendars_silences_are_written_with_one_statement(api):

@@ -9,7 +9,7 @@ from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, every
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident, close_manually
-from tocsin.domain.alerts.rules_and_silences import SubjectSelector
+from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.notifier_port import NotificationError
 from tocsin.store.port.documents import DocumentKind

@@ -2,7 +2,8 @@
 
 from collections.abc import Iterable
 
-from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy, SubjectSelector
+from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy
+from tocsin.domain.alerts.selectors import SubjectSelector
 
 _EVERYTHING = (SubjectSelector(), SubjectSelector(names=("*",)))
 

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
-from tocsin.domain.alerts.rules_and_silences import Rule, Silence, SubjectSelector
+from tocsin.domain.alerts.rules_and_silences import Rule, Silence
+from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.duration import format_duration, parse_duration
 from tocsin.domain.instant import Millis, format_optional, parse_instant
 from tocsin.domain.schedule import schedule_from_json

@@ -1,14 +1,12 @@
 """Rules, silences, and the routing of alerts to channels."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field, replace
-from fnmatch import fnmatchcase
-from functools import lru_cache
+from dataclasses import InitVar, dataclass, field, replace
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
+from tocsin.domain.alerts.selectors import Selectors, SubjectSelector
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.components.problem import job_of_component
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
 
@@ -27,58 +25,6 @@ DEFAULT_SEVERITY: Mapping[Trouble, Severity] = {
 
 
 SEVERITY_RANK = {severity: weight for weight, severity in enumerate(Severity)}
-
-
-MAX_PATTERNS = 2_000
-"""Names with wildcards in a namespace's rules, and in its silences. Each alert tries them all."""
-
-
-@lru_cache(maxsize=4_096)
-def find_patterns(names: tuple[str, ...]) -> tuple[str, ...]:
-    """Return the names that have wildcards. Matching one compiles a regular expression."""
-    return tuple(name for name in names if "*" in name or "?" in name or "[" in name)
-
-
-@dataclass(frozen=True, kw_only=True, slots=True)
-class SubjectSelector:
-    """A filter on jobs and monitors by kind, name and tag; all non-empty fields must match."""
-
-    kinds: tuple[SubjectKind, ...] = ()
-    names: tuple[str, ...] = ()
-    """Names of jobs and monitors; ``*`` stands for any characters."""
-    tags: tuple[str, ...] = ()
-    """A job or monitor must have at least one of these tags."""
-
-    def matches(self, subject: Subject) -> bool:
-        """Whether a subject matches this filter. A backfill also does if its job does."""
-        if self.tags and set(self.tags).isdisjoint(subject.tags):
-            return False
-        if self._accepts(subject.kind, subject.name):
-            return True
-        job = job_of_component(subject.name) if subject.kind is SubjectKind.COMPONENT else None
-        return job is not None and self._accepts(SubjectKind.JOB, job)
-
-    def _accepts(self, kind: SubjectKind, name: str) -> bool:
-        return (not self.kinds or kind in self.kinds) and (
-            not self.names
-            or name in self.names
-            or any(fnmatchcase(name, pattern) for pattern in find_patterns(self.names))
-        )
-
-    def select(self, subjects: Iterable[Subject]) -> list[Subject]:
-        """Return the matching jobs and monitors; fast even for many, and many exact names."""
-        if self.names and not find_patterns(self.names):
-            exact, rest = set(self.names), SubjectSelector(kinds=self.kinds, tags=self.tags)
-            return [
-                one
-                for one in subjects
-                if (
-                    self.matches(one)
-                    if one.kind is SubjectKind.COMPONENT
-                    else one.name in exact and rest.matches(one)
-                )
-            ]
-        return [one for one in subjects if self.matches(one)]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -255,24 +201,31 @@ class AlertPolicy:
     silences: tuple[Silence, ...] = ()
     channels: tuple[RoutableChannel, ...] = ()
     boards: tuple[BoardRoute, ...] = ()
+    previous: InitVar["AlertPolicy | None"] = None
+    """The namespace's policy before an edit, whose matches need not be found again."""
+    selectors: Selectors = field(init=False, repr=False, compare=False)
+    """The filters of the rules, then those of the silences."""
 
-    def compile_patterns(self) -> None:
-        """Fill ``fnmatch``'s cache, which can take most of a second, before an alert needs it."""
+    def __post_init__(self, previous: "AlertPolicy | None") -> None:
         scopes = [rule.scope for rule in self.rules] + [silence.scope for silence in self.silences]
-        for scope in scopes:
-            for pattern in find_patterns(scope.names):
-                fnmatchcase("", pattern)
+        before = None if previous is None else previous.selectors
+        object.__setattr__(self, "selectors", Selectors(scopes, before))
 
     def rule_for(self, subject: Subject) -> Rule:
         """Return the first rule that matches a job or monitor, or the default rule."""
-        return next((rule for rule in self.rules if rule.scope.matches(subject)), DEFAULT_RULE)
+        return self._find_matching(subject)[0]
+
+    def _find_matching(self, subject: Subject) -> tuple[Rule, list[Silence]]:
+        found, rules = self.selectors.find_matching(subject), len(self.rules)
+        rule = self.rules[found[0]] if found and found[0] < rules else DEFAULT_RULE
+        return rule, [self.silences[index - rules] for index in found if index >= rules]
 
     def evaluate(self, subject: Subject, overrides: Sequence[str] | None, now: Millis) -> Alert:
         """Determine the rule, severity, channels and silence for a failing job or monitor.
 
         ``overrides`` are the channels set on the monitor itself, which override the rule's.
         """
-        rule = self.rule_for(subject)
+        rule, silences = self._find_matching(subject)
         severity = rule.severity or DEFAULT_SEVERITY[subject.trouble]
         named = rule.channels if overrides is None else overrides
         muted = named is not None and not named
@@ -281,9 +234,8 @@ class AlertPolicy:
             channels = self.resolve_channels([*channels, *boards])
         ends = [
             until
-            for silence in self.silences
-            if silence.scope.matches(subject)
-            and (silence.passes is None or SEVERITY_RANK[severity] < SEVERITY_RANK[silence.passes])
+            for silence in silences
+            if (silence.passes is None or SEVERITY_RANK[severity] < SEVERITY_RANK[silence.passes])
             and (until := silence.active_until(now)) is not None
         ]
         return Alert(

@@ -5,7 +5,8 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from tocsin.domain.access.audit import AuditEntry
-from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence, SubjectSelector
+from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence
+from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Health

@@ -7,13 +7,16 @@ from typing import Protocol
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.rules_and_silences import Silence
+from tocsin.domain.alerts.selectors import STEP_COST
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.services.alerts.incidents import load_all_subjects
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import AlertStore, DocumentStore, JobStore, MonitorDefinitionStore
 from tocsin.store.port.alerts import IncidentView
 from tocsin.store.port.documents import DocumentKind
+from tocsin.store.port.pauses import pause_for_store
 
 
 class _Store(AlertStore, DocumentStore, JobStore, MonitorDefinitionStore, Protocol): ...
@@ -53,7 +56,7 @@ class ActiveSilenceService(ScopedService):
             found = await self._store.find_monitor(scope.namespace, one)
             if found is not None and scope.grant.allows_tags(found.monitor.spec.tags):
                 subjects.append(as_subject(found.monitor))
-        return _covering_silences(await self._load_active(), subjects)
+        return await _covering_silences(await self._load_active(), subjects)
 
     async def list_for_incidents(
         self, incidents: Sequence[IncidentView]
@@ -64,11 +67,11 @@ class ActiveSilenceService(ScopedService):
         """
         active = await self._load_active()
         found = {}
-        for one in incidents:
+        async for one in cooperatively(incidents):
             closed_at = one.state.closed_at
             if closed_at is None:
                 down = [subject for subject in one.subjects if subject.recovered_at is None]
-                found[one.state.id] = _covering_silences(active, down)
+                found[one.state.id] = await _covering_silences(active, down)
                 continue
             left = [
                 (silence, until)
@@ -76,23 +79,34 @@ class ActiveSilenceService(ScopedService):
                 if silence.is_quick_silence and (silence.starts_at or 0) <= closed_at
             ]
             subjects = await load_all_subjects(self._store, self._scope, one) if left else ()
-            found[one.state.id] = _covering_silences(left, subjects)
+            found[one.state.id] = await _covering_silences(left, subjects)
         return found
 
     async def _load_active(self) -> Sequence[tuple[Silence, Millis]]:
         documents = await self._store.list_documents(self._scope.namespace, DocumentKind.SILENCE)
         silences = (silence_from_json(one.name, one.data) for one in documents if one.enabled)
         now = self._now()
-        return [(one, until) for one in silences if (until := one.active_until(now)) is not None]
+        return [
+            (silence, until)
+            async for silence in cooperatively(silences)
+            if (until := silence.active_until(now)) is not None
+        ]
 
 
-def _covering_silences(
+async def _covering_silences(
     active: Sequence[tuple[Silence, Millis]], subjects: Sequence[Subject]
 ) -> Sequence[ActiveSilence]:
     """Return the silences that apply to any of the jobs and monitors, latest end time first."""
-    found = [
-        ActiveSilence(silence=silence, active_until=until, subject_ids=ids)
-        for silence, until in active
-        if (ids := [one.id for one in silence.scope.select(subjects)])
-    ]
+    found, spent = [], 0
+    for silence, until in active:
+        ids: list[str] = []
+        size = max(1, STEP_COST // silence.scope.cost)
+        for start in range(0, len(subjects), size):
+            part = subjects[start : start + size]
+            ids += (subject.id for subject in silence.scope.select(part))
+            if (spent := spent + len(part) * silence.scope.cost) > STEP_COST:
+                spent = 0
+                await pause_for_store()
+        if ids:
+            found.append(ActiveSilence(silence=silence, active_until=until, subject_ids=ids))
     return sorted(found, key=lambda one: -one.active_until)

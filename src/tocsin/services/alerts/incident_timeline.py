@@ -1,5 +1,6 @@
 """Reads what happened during an incident, and what is left to do after it."""
 
+import asyncio
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from typing import Protocol
@@ -66,7 +67,10 @@ class IncidentTimelineService(ScopedService):
         entries = (entry for found in audited for entry in found)
         calendars = await load_calendars(self._store, state.namespace)
         return IncidentTimeline(
-            events=build_timeline(state, subjects, entries, messages, calendars),
+            # Matching each edit of a silence against each subject can take seconds.
+            events=await asyncio.to_thread(
+                build_timeline, state, subjects, entries, messages, calendars
+            ),
             truncated=any(len(found) >= MAX_ENTRIES for found in (*audited, deliveries)),
         )
 

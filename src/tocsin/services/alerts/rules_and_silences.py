@@ -14,13 +14,8 @@ from tocsin.domain.alerts.codec import (
     silence_to_json,
 )
 from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
-from tocsin.domain.alerts.rules_and_silences import (
-    MAX_PATTERNS,
-    Rule,
-    Silence,
-    SubjectSelector,
-    find_patterns,
-)
+from tocsin.domain.alerts.rules_and_silences import Rule, Silence
+from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.resources.references import Reference, calendar_references
@@ -38,24 +33,6 @@ from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.store.port.documents import Document, DocumentKind
 
 WEEK: Millis = 7 * DAY
-
-
-async def _require_room_for_patterns(
-    service: DocumentService, selector: SubjectSelector, before: Document | None
-) -> None:
-    """Raise ``InvalidInput`` if a rule or silence adds wildcards beyond its namespace's limit."""
-
-    def count(document: Document) -> int:
-        when: Any = document.data.get("when") or {}
-        return len(find_patterns(tuple(when.get("names", ()))))
-
-    added = len(find_patterns(selector.names)) - (0 if before is None else count(before))
-    if added > 0 and (total := added + sum(map(count, await service.list()))) > MAX_PATTERNS:
-        message = (
-            f"would give this namespace's {service.kind}s {total:,} names with wildcards, and the "
-            f"limit is {MAX_PATTERNS:,}; select by tags or exact names"
-        )
-        raise InvalidInput.of("when.names", message, "too_long")
 
 
 class RuleService(DocumentService):
@@ -99,7 +76,6 @@ class RuleService(DocumentService):
                 add_problem(problems, field, message, "unknown_channel")
         if problems:
             raise InvalidInput(problems)
-        await _require_room_for_patterns(self, rule.scope, before)
         return DocumentContent(data=rule_to_json(rule), enabled=fields.get("enabled") is not False)
 
     @override
@@ -148,7 +124,6 @@ class SilenceService(DocumentService[StoreT_co]):
             passes=None if passes is None else Severity(passes),
             reason=fields.get("reason") or "",
         )
-        await _require_room_for_patterns(self, silence.scope, before)
         return DocumentContent(
             data=silence_to_json(
                 replace(silence, is_quick_silence=self._is_quick(silence, before))

@@ -15,6 +15,7 @@ from tocsin.domain.stats.timeline_periods import (
     monitor_pause_periods,
     silence_periods,
 )
+from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import AuditStore, DocumentStore, JobStore, MonitorStore
 from tocsin.store.port.documents import DocumentKind
@@ -97,9 +98,8 @@ class TimelinePeriodService(ScopedService):
         if of is None and not self._scope.sees_all_jobs:
             return []
         found: list[TimelinePeriod] = []
-        for document in await self._store.list_documents(
-            self._scope.namespace, DocumentKind.SILENCE
-        ):
+        documents = await self._store.list_documents(self._scope.namespace, DocumentKind.SILENCE)
+        async for document in cooperatively(documents):
             silence = silence_from_json(document.name, document.data)
             if document.enabled and (of is None or silence.scope.matches(as_subject(of))):
                 found += silence_periods(silence, document.created_at, since, until)

@@ -123,6 +123,9 @@ class AlertStore(DeliveryStore, JobAlertStore, Protocol):
 
         Runs on one node at a time. Changes that fail again stay stored. A pause request is returned
         by every call until its job id is passed in ``paused``.
+
+        Also starts to match, in the background, the subjects that transactions have postponed
+        because their namespace has many rules and silences. The alert listener is then called.
         """
 
     async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:

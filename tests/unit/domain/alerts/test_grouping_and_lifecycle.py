@@ -11,7 +11,7 @@ from tests.support.stores import InMemory
 from tocsin.channels.texts import body_text
 from tocsin.domain.alerts.incident import Closing, Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.incident_lifecycle import close_manually
-from tocsin.domain.alerts.rules_and_silences import SubjectSelector
+from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.executions.model import ResponseExcerpt
 from tocsin.domain.executions.retry_policy import RetryPolicy
 

@@ -11,7 +11,7 @@ from tocsin.domain.alerts.due_notifications import OutboxEntry, reconcile_outbox
 from tocsin.domain.alerts.incident import Subject, causes_first
 from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, IncidentView
 from tocsin.store.sql.alerts.outbox_rows import (
     entry_from_row,
@@ -25,6 +25,9 @@ from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
+
+REVIEW_RETRY: Millis = 5 * SECOND
+"""How long a review is postponed while its subjects are matched against a large policy."""
 
 _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
     incidents.c.id.in_(bindparam("ids", expanding=True))
@@ -162,8 +165,10 @@ def save_incidents(
         errors = {name: one.error for name, one in channels[namespace].items() if one.error}
         policy = policies.get(namespace, AlertPolicy())
         after, scheduled, review_at = reconcile_outbox(state, entries, policy, errors, now)
-        if not reviewed and old and old.look_at is not None and old.look_at <= now:
-            review_at = old.look_at  # A review that is due must still happen.
+        soon = now + 2 * REVIEW_RETRY  # The review may have read the clock later than this caller.
+        if not reviewed and old and old.look_at is not None and old.look_at <= soon:
+            # A review that is due, or was postponed, must still happen.
+            review_at = old.look_at if review_at is None else min(old.look_at, review_at)
         incident_rows.append(_incident_row(after, review_at))
         for entry in scheduled:
             row, previous = entry_row(entry, namespace), rows[state.id].get(entry.channel)

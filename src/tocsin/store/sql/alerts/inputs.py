@@ -1,6 +1,6 @@
 """Loading of the jobs, monitors, incidents and policies needed to evaluate alerts."""
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 import structlog
@@ -46,11 +46,13 @@ _RECENT_INCIDENTS = _INCIDENTS.where(text(STILL_DOWN)).union(
 
 
 def load_grouping_input(
-    conn: Connection, statements: Statements, cache: JobCache, signals: Sequence[Signal]
+    conn: Connection,
+    signals: Sequence[Signal],
+    infos: Mapping[str, SubjectInfo],
+    policies: StoredPolicies,
 ) -> GroupingInput:
-    """Load the jobs, monitors, incidents and policies that the given health changes affect."""
+    """Load the incidents that the given health changes affect."""
     now = max(signal.at for signal in signals)
-    infos = load_subjects(conn, statements, cache, signals)
     if len(infos) <= MAX_AUDIT_LOOKUPS:
         infos = {key: _with_last_edit(conn, one, now) for key, one in infos.items()}
     ids = {signal.id for signal in signals} | {one.parent for one in infos.values() if one.parent}
@@ -71,7 +73,7 @@ def load_grouping_input(
         subjects=infos,
         memberships=memberships,
         incidents=list((states | joinable).values()),
-        policies=StoredPolicies(conn),
+        policies=policies,
     )
 
 

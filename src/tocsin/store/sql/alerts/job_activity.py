@@ -100,7 +100,7 @@ def load_recent_executions(conn: Connection, job_id: str) -> list[Execution]:
 def load_activities(
     conn: Connection, statements: Statements, cache: JobCache, ids: Sequence[str], now: Millis
 ) -> list[JobActivity]:
-    """Load the activity of a batch of jobs."""
+    """Load the activity of a batch of jobs, except those whose rule takes too long to find now."""
     batch = {"ids": ids}
     definitions = load_job_outlines(conn, statements, cache, ids)
     deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
@@ -112,6 +112,8 @@ def load_activities(
     found = []
     for job_id in ids:
         job, row = definitions.get(job_id), deadlines.get(job_id)
+        if job is not None and not policies.admits(job.namespace, as_subject(job)):
+            continue
         rule = DEFAULT_RULE if job is None else _rule_for(job, policies.get(job.namespace))
         key = (job.namespace, job.spec.pool) if job and job.spec.pool else None
         activity = JobActivity(

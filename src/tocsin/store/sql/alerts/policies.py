@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
-from typing import Any
+from typing import Any, NamedTuple
 
 import structlog
 from sqlalchemy import Connection, bindparam, select
@@ -10,6 +10,7 @@ from typing_extensions import override
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
+from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.rules_and_silences import (
     AlertPolicy,
     BoardRoute,
@@ -17,6 +18,7 @@ from tocsin.domain.alerts.rules_and_silences import (
     Rule,
     Silence,
 )
+from tocsin.domain.alerts.selectors import MatchBudget
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.common.rows import UNREADABLE, load_json, sanitize_text
@@ -34,11 +36,19 @@ _OF_NAMESPACE = (
     .order_by(documents.c.kind, documents.c.name)
 )
 
-_decoded: dict[str, dict[tuple[str, str, int], Any]] = {}
-"""Each namespace's documents as last decoded, by kind, name and the hash of their JSON.
 
-A version would not do: a calendar's edit changes silences without one, and a name can be reused.
-"""
+class _Loaded(NamedTuple):
+    policy: AlertPolicy
+    parts: dict[tuple[str, str, int], Any]
+    """The decoded documents, by kind, name and the hash of their JSON.
+
+    A version would not do: a calendar's edit changes silences without one, and a name can be
+    reused.
+    """
+
+
+_latest: dict[str, _Loaded] = {}
+"""Each namespace's policy as it was last loaded."""
 
 
 class StoredPolicies(Mapping[str, AlertPolicy]):
@@ -47,6 +57,12 @@ class StoredPolicies(Mapping[str, AlertPolicy]):
     def __init__(self, conn: Connection) -> None:
         self._conn = conn
         self._loaded: dict[str, AlertPolicy | None] = {}
+        self._budget = MatchBudget()
+
+    def admits(self, namespace: str, subject: Subject) -> bool:
+        """Whether there is time to find a subject's rule and silences; if not, try again later."""
+        policy = self.get(namespace)
+        return policy is None or self._budget.admits(policy.selectors, subject)
 
     @override
     def __getitem__(self, namespace: str) -> AlertPolicy:
@@ -68,14 +84,20 @@ class StoredPolicies(Mapping[str, AlertPolicy]):
 def load_policies(conn: Connection) -> dict[str, AlertPolicy]:
     """Load every namespace's alert policy, which is too slow for a write transaction."""
     names = conn.scalars(_NAMESPACES).all()
-    for gone in _decoded.copy().keys() - names:
-        _decoded.pop(gone, None)
+    for gone in _latest.copy().keys() - names:
+        _latest.pop(gone, None)
     return {name: policy for name in names if (policy := _load_policy(conn, name)) is not None}
+
+
+def loaded_policies() -> list[AlertPolicy]:
+    """Return the policies that this process has loaded, each in its latest version."""
+    return [loaded.policy for loaded in _latest.copy().values()]
 
 
 def _load_policy(conn: Connection, namespace: str) -> AlertPolicy | None:
     """Build a policy from its documents, skipping bad ones so that they cannot block all alerts."""
-    before, decoded = _decoded.get(namespace, {}), {}
+    previous, before = _latest.get(namespace, (None, {}))
+    decoded = {}
     by_kind: dict[str, list[Any]] = defaultdict(list)
     for kind, name, enabled, data in conn.execute(
         _OF_NAMESPACE, {"space": sanitize_text(namespace)}
@@ -90,15 +112,18 @@ def _load_policy(conn: Connection, namespace: str) -> AlertPolicy | None:
                 decoded[key] = part
                 parts.append(part)
     if not by_kind:
+        _latest.pop(namespace, None)
         return None
-    _decoded[namespace] = decoded
     rules = by_kind[DocumentKind.RULE]
-    return AlertPolicy(
+    policy = AlertPolicy(
         rules=tuple(sorted(rules, key=lambda rule: (rule.position, rule.name))),
         silences=tuple(by_kind[DocumentKind.SILENCE]),
         boards=tuple(by_kind[DocumentKind.BOARD]),
         channels=tuple(by_kind[DocumentKind.CHANNEL]),
+        previous=previous,
     )
+    _latest[namespace] = _Loaded(policy, decoded)
+    return policy
 
 
 def _parse_document(kind: str, name: str, text: str) -> Rule | Silence | BoardRoute | None:

@@ -205,7 +205,8 @@ def find_still_overdue(
         busy = part if any_job else conn.scalars(_WITH_OTHER_WORK, parameters).all()
         if busy:
             activities = load_activities(conn, statements, JobCache(len(busy)), busy, now)
-            found.update(one.job_id for one in activities if prevents_recovery(one, now))
+            recovered = {job.job_id for job in activities if not prevents_recovery(job, now)}
+            found.update(job_id for job_id in busy if job_id not in recovered)
     request_checks(conn, found, now)
     return found
 

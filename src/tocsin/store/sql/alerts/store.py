@@ -33,6 +33,7 @@ from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.page import Page
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts import held_up_jobs, sweep
+from tocsin.store.sql.alerts.background_matching import BackgroundMatcher, find_ready_subjects
 from tocsin.store.sql.alerts.incident_failures import load_incident_subjects, load_unsuccessful
 from tocsin.store.sql.alerts.incident_list import (
     delete_deliveries,
@@ -58,7 +59,6 @@ from tocsin.store.sql.alerts.signals import (
     lock_incidents,
     next_pause_requests,
     request_full_sweep,
-    subjects_with_deferred_signals,
 )
 from tocsin.store.sql.alerts.tables import (
     CLOSED,
@@ -101,13 +101,22 @@ SWEEP_BATCH = 100
 class SqlAlerts(StoreBase, AlertStore):
     """The SQL implementation of ``AlertStore``."""
 
+    _matcher: BackgroundMatcher
+
     @override
+    async def process_alerts(
+        self, *, now: Millis, paused: Sequence[str] = ()
+    ) -> AlertProcessingResult:
+        result = await self._process_alerts(now, paused)
+        self._matcher.start()
+        return result
+
     @engine_transaction
-    def process_alerts(
-        self, tx: Transaction, *, now: Millis, paused: Sequence[str] = ()
+    def _process_alerts(
+        self, tx: Transaction, now: Millis, paused: Sequence[str]
     ) -> AlertProcessingResult:
         lock_incidents(tx.conn)
-        ids = subjects_with_deferred_signals(tx.conn, BATCH)
+        ids = find_ready_subjects(tx.conn, BATCH)
         done = bool(ids) and process_signals(tx, ids, now)
         if len(ids) > 1 and not done:
             # Retry individually from a varying offset, so that failures block no other subject.
@@ -116,8 +125,10 @@ class SqlAlerts(StoreBase, AlertStore):
                 faults += not process_signals(tx, [one], now)
                 if faults == MAX_FAILED_SUBJECTS:
                     break
-        more = review_due_incidents(tx, now)
-        return AlertProcessingResult(more=done or more, pauses=next_pause_requests(tx.conn, paused))
+        # Subjects that were only postponed again are no progress.
+        more = done and find_ready_subjects(tx.conn, BATCH) != ids
+        more |= review_due_incidents(tx, now)
+        return AlertProcessingResult(more=more, pauses=next_pause_requests(tx.conn, paused))
 
     @override
     async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
@@ -136,6 +147,7 @@ class SqlAlerts(StoreBase, AlertStore):
         await run(sweep.find_due_deadlines, sweep.check_deadlines)
         await run(held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs)
         await run(entries.find_ended_entries, entries.delete_ended_entries)
+        self._matcher.start()
 
     async def _sweep(
         self,
@@ -153,8 +165,6 @@ class SqlAlerts(StoreBase, AlertStore):
     @read_transaction
     def refresh_policies(self, conn: Connection) -> Mapping[str, AlertPolicy]:
         policies = load_policies(conn)
-        for policy in policies.values():
-            policy.compile_patterns()
         limits = RunLimits.from_rules(rule for policy in policies.values() for rule in policy.rules)
         self._cache.limits = NO_LIMITS if limits == NO_LIMITS else limits
         return policies

@@ -18,6 +18,7 @@ from tocsin.domain.alerts.job_signals import failure_signal
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
 from tocsin.domain.alerts.overdue_jobs import check_job
 from tocsin.domain.alerts.rules_and_silences import FOREVER, RunLimits
+from tocsin.domain.alerts.selectors import MatchBudget
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.attempts import missing_worker_signal
 from tocsin.domain.errors import StoreCorrupt
@@ -188,7 +189,7 @@ def _late_jobs(conn: Connection, now: Millis) -> list[str]:
     oldest: dict[str, Millis] = {}
     for job_id, due in conn.execute(_DELAYED, {"by": now - least, "soon": now}):
         oldest[job_id] = min(due, oldest.get(job_id, due))
-    found = []
+    found, budget = [], MatchBudget()
     definitions = select(jobs.c.id, jobs.c.namespace, jobs.c.name, jobs.c.spec)
     for part in sorted_chunks(oldest):
         for row in conn.execute(definitions.where(jobs.c.id.in_(part))):
@@ -202,7 +203,9 @@ def _late_jobs(conn: Connection, now: Millis) -> list[str]:
                 last_at=now,
             )
             policy = policies.get(row.namespace)
-            late = None if policy is None else policy.rule_for(subject).late
+            if policy is None or not budget.admits(policy.selectors, subject):
+                continue
+            late = policy.rule_for(subject).late
             if late is not None and subject.since + late <= now:
                 found.append(row.id)
     return found

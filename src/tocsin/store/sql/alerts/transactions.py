@@ -1,6 +1,6 @@
 """The last steps of a transaction, which commit a change together with the alerts it causes."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from hashlib import blake2b
 from itertools import count
 
@@ -10,9 +10,11 @@ from sqlalchemy.exc import SQLAlchemyError
 from tocsin.domain.alerts.grouping import apply_signals
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
-from tocsin.store.sql.alerts.inputs import load_grouping_input
+from tocsin.store.sql.alerts.inputs import load_grouping_input, load_subjects
+from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
     LAST_INCIDENT,
@@ -60,6 +62,7 @@ def process_signals(
     """Update incidents from the health changes of jobs or monitors, stored ones before ``new``.
 
     On an error, rolls back to a savepoint and returns ``False``, so the caller can still commit.
+    The changes of subjects that have yet to be matched against their policy are stored instead.
     """
     conn = tx.conn
     conn.exec_driver_sql("SAVEPOINT alarm")
@@ -67,8 +70,17 @@ def process_signals(
     try:
         last = lock_incidents(conn)
         signals = [*pop_deferred_signals(conn, ids), *new]
+        infos, policies = (
+            load_subjects(conn, tx.statements, tx.cache, signals),
+            StoredPolicies(conn),
+        )
+        if postponed := _find_unmatched(signals, infos, policies):
+            store_signals(conn, [signal for signal in signals if signal.id in postponed])
+            signals = [signal for signal in signals if signal.id not in postponed]
+            infos = {key: info for key, info in infos.items() if key not in postponed}
+            tx.alerts.wake |= bool(new)
         if found := describe_signals(conn, tx.statements, tx.cache, signals):
-            stored = load_grouping_input(conn, tx.statements, tx.cache, found)
+            stored = load_grouping_input(conn, found, infos, policies)
             result = apply_signals(
                 found, stored, now, ids=_generate_incident_ids(last, now, ids[0])
             )
@@ -89,6 +101,19 @@ def process_signals(
         done = False
     conn.exec_driver_sql("RELEASE SAVEPOINT alarm")
     return done
+
+
+def _find_unmatched(
+    signals: Sequence[Signal], infos: Mapping[str, SubjectInfo], policies: StoredPolicies
+) -> set[str]:
+    """Return the failing subjects whose rules and silences take too long to find now."""
+    return {
+        signal.id
+        for signal in signals
+        if signal.trouble is not None
+        and (info := infos.get(signal.id)) is not None
+        and not policies.admits(info.namespace, info.build_subject(signal, signal.trouble))
+    }
 
 
 def _generate_incident_ids(last: int, now: Millis, subject_id: str) -> Iterator[tuple[str, int]]:

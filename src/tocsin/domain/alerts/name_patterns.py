@@ -1,0 +1,82 @@
+"""Matching of names against the patterns of rules and silences, as ``fnmatchcase`` does it.
+
+A namespace can have 200,000 patterns, and compiling them to regular expressions takes minutes.
+This needs no preparation, and reads each character of a pattern at most once.
+"""
+
+import re
+from bisect import bisect_left, bisect_right
+from collections.abc import Iterable, Sequence
+from functools import lru_cache
+from itertools import accumulate
+from operator import or_
+
+_CLASS = re.compile(r"\[(!?+)(.[^\]]*+)\]", re.DOTALL)
+_MEMBER = re.compile(r"(.)(?:-(.))?", re.DOTALL)
+
+
+def pattern_cost(names: Sequence[str]) -> int:
+    """Return the most steps that matching names as patterns takes; 0 if none has a wildcard.
+
+    A step is the time for a plain character, about 0.1 microseconds.
+    """
+    text = "".join(names)
+    if "[" in text:
+        return 8 * len(text)
+    return len(text) + 3 * len(names) if "*" in text or "?" in text else 0
+
+
+def matches_any(name: str, patterns: Iterable[str]) -> bool:
+    """Whether a name matches one of the patterns, which may have ``*``, ``?`` and ``[…]``."""
+    return any(map(_index_name(name).matches, patterns))
+
+
+class _IndexedName:
+    """The positions of each character in a name, as bits of an integer."""
+
+    def __init__(self, name: str) -> None:
+        self._end = 1 << len(name)
+        self._positions: dict[str, int] = {}
+        for index, char in enumerate(name):
+            self._positions[char] = self._positions.get(char, 0) | 1 << index
+        self._chars = sorted(self._positions)
+        self._before = [0, *accumulate(map(self._positions.__getitem__, self._chars), or_)]
+        """For each of ``_chars``, the positions of all lower ones."""
+
+    def matches(self, pattern: str) -> bool:
+        positions, anywhere = self._positions.get, self._end - 1
+        reached = 1  # Bit n is set if the pattern so far can match the first n characters.
+        resume = 0
+        for index, char in enumerate(pattern):
+            if index < resume:
+                continue
+            if char == "*":
+                reached |= -reached
+                continue
+            if char == "?":
+                accepted = anywhere
+            elif char == "[" and (found := _CLASS.match(pattern, index)):
+                accepted, resume = (
+                    self._find_class(found[2], is_negated=bool(found[1])),
+                    found.end(),
+                )
+            else:
+                accepted = positions(char, 0)
+            if not (reached := (reached & accepted) << 1):
+                return False
+        return bool(reached & self._end)
+
+    def _find_class(self, members: str, *, is_negated: bool) -> int:
+        ranges = [(low, high) for low, high in _MEMBER.findall(members) if low <= (high or low)]
+        if ranges and ranges[0][0] == "!" and not is_negated:
+            # `fnmatch` drops empty ranges before it looks for the negation.
+            is_negated, high = True, ranges[0][1]
+            ranges[:1] = [("-", ""), (high, "")] if high else []
+        found = 0
+        for low, high in ranges:
+            first, last = bisect_left(self._chars, low), bisect_right(self._chars, high or low)
+            found |= self._before[last] ^ self._before[first]
+        return found ^ (self._end - 1) if is_negated else found
+
+
+_index_name = lru_cache(maxsize=256)(_IndexedName)
