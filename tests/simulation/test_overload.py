@@ -27,7 +27,6 @@ def _small_batches(monkeypatch):
     for module in (claim_loops, recorder):
         monkeypatch.setattr(module, "BATCH", 100)
         monkeypatch.setattr(module, "SMALL_BATCH", 25)
-        monkeypatch.setattr(module, "CONTENDED_BATCH", 10)
 
 
 async def create(world, namespace, definitions):
@@ -141,8 +140,7 @@ def test_another_namespace_gets_slots_at_a_target_that_one_keeps_busy():
         await world.sleep(START + 1.5)
         settled = world.now()
         await world.sleep(2)
-        dispatcher = world.living[0].engine.dispatcher
-        assert (dispatcher.yielding, dispatcher.backlog.is_contended) == ({"busy"}, False)
+        assert world.living[0].engine.dispatcher.yielding == {"busy"}
         await world.sleep(SECONDS - 2)
         assert max(delays(world, busy)) > 1_000
         calls = [call for job in quiet for call in world.receiver.of(job.id)]
@@ -234,7 +232,7 @@ def test_a_namespace_with_a_sustainable_load_of_exact_jobs_catches_up_after_a_bu
         await add_quiet_jobs(world)
         slow_down_store(world)
         await world.sleep(START + 1)
-        assert node.engine.dispatcher.backlog.is_contended
+        assert node.engine.dispatcher.yielding == {"busy"}
         await world.sleep(SECONDS - 1)
         assert not node.engine.dispatcher.yielding
 

@@ -30,9 +30,6 @@ SAMPLE_LIFETIME = 1.0
 BEHIND_FOR = 2.0
 """Seconds for which a namespace stays behind after it last had a backlog."""
 
-CONTENDED_FOR = 60.0
-"""Seconds after another namespace's run has waited for a claim, in which more are expected."""
-
 SATURATED_LAG: Millis = SECOND
 SATURATED_AFTER: Millis = MINUTE
 """A node is saturated once it has been that far behind for this long."""
@@ -82,7 +79,6 @@ class Backlog:
         self._in_store: dict[Hashable, _Sample] = {}
         self._behind_at: dict[str, float] = {}
         self._saturating_at: dict[str, float] = {}
-        self._contended_until = 0.0
         self._saturated_for = 0.0
         """Milliseconds in which the node was the bottleneck, minus those in which it was not."""
         self._lag: Millis = 0
@@ -102,14 +98,6 @@ class Backlog:
             return None
         return Saturation(self._lag, frozenset(self._saturating_at))
 
-    @property
-    def is_contended(self) -> bool:
-        """Whether the node is the bottleneck, and others have runs that cannot be claimed early.
-
-        Steps are then short, which costs capacity.
-        """
-        return bool(self._saturating_at) and self._checked_at < self._contended_until
-
     def note_claim(self, source: Hashable, result: ClaimResult, now: Millis) -> None:
         """Take in the result of a request; it replaces the last sample from the same ``source``."""
         if overdue := result.overdue:
@@ -117,14 +105,12 @@ class Backlog:
             items = [_describe(job, now - due) for due, job in overdue[::weight]]
             self._in_store[source] = _Sample(self._clock.monotonic(), weight, items)
             self.watch()
-        if behind := self.behind:
+        if self.behind:
             rates = self.rates
             for skipped in result.closed:
                 rates[skipped.namespace] += 1
             for claim in result.claims:
-                rates[namespace := claim.job.namespace] += 1
-                if namespace not in behind and (claim.execution.available_at or 0) <= now:
-                    self._contended_until = self._checked_at + CONTENDED_FOR
+                rates[claim.job.namespace] += 1
 
     def note_results(self, waiting: Sequence[Execution]) -> None:
         """Take in results that pile up, as they do if urgent claims leave the store no time."""

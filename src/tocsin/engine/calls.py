@@ -93,9 +93,9 @@ class CallRunner:
         self._held: dict[BufferedClaim, asyncio.Future[None]] = {}
         """Due claims that wait for their secrets."""
 
-    def start_batch(self, now: Millis, size: int) -> bool:
+    def start_batch(self, now: Millis) -> bool:
         """Start a batch of calls; return whether more may start."""
-        claims: Iterator[BufferedClaim] = islice(self._lanes.take_startable(), size)
+        claims: Iterator[BufferedClaim] = islice(self._lanes.take_startable(), START_BATCH)
         if self._lanes.in_flight >= START_BATCH:
             claims = self._limit_duration(claims)
         return self.start(claims, now)

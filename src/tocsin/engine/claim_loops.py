@@ -15,7 +15,7 @@ from tocsin.domain.errors import LeaseRevoked
 from tocsin.domain.instant import Millis
 from tocsin.engine.claiming import Claimer, ClaimOutcome
 from tocsin.engine.loop import LoopBackoff
-from tocsin.engine.pace import CONTENDED_BATCH, MIN_STORE_STEP
+from tocsin.engine.pace import MIN_STORE_STEP
 from tocsin.engine.turns import Turns
 from tocsin.store.port import ClaimResult
 
@@ -29,9 +29,6 @@ NEVER: Millis = 10**15
 
 EXACT_WINDOW: Millis = 1_000
 """The period around an exact claim in which more are expected."""
-
-YIELDING_STEP: Millis = 500
-"""The step of exact claims while all their work is ``FairClaimLoop``'s, which waits for them."""
 
 LEAD_TIME: Millis = 100
 """How long before its instant a claim should begin, so that the call leaves on time."""
@@ -190,8 +187,6 @@ class DueClaimLoop(ClaimLoop):
         self._last = -NEVER
         self._next = NEVER
         """The times of the last non-empty claim and of the next claim."""
-        self._had_backlog_work = False
-        """Whether the last claim had work of a namespace that is behind."""
         self._earliest_hint = NEVER
         """The earliest hint since the last claim; ``PrefetchLoop``'s results may be older."""
 
@@ -205,15 +200,10 @@ class DueClaimLoop(ClaimLoop):
         self._earliest_hint = min(self._earliest_hint, due_at)
         super().notify_due(due_at)
 
-    def _gathering_time(self, now: Millis) -> Millis:
-        if self._backlog.is_contended and not self._had_backlog_work:
-            return YIELDING_STEP
-        return super()._gathering_time(now)
-
     @property
     def claim_limit(self) -> int:
         """The maximum number of executions to ask for in the next claim request."""
-        batch = CONTENDED_BATCH if self._backlog.is_contended else BATCH
+        batch = SMALL_BATCH if self._claimer.dispatcher.yielding else BATCH
         return min(batch, self._slots, self._capacity.free_slots)
 
     def record_result(self, now: Millis, result: ClaimOutcome) -> None:
@@ -222,9 +212,6 @@ class DueClaimLoop(ClaimLoop):
         self.last_step = self._clock.monotonic()
         self._next = NEVER if claimed.exact_at is None else claimed.exact_at
         self._pool_at = claimed.pool_at or NEVER
-        self._had_backlog_work = any(
-            claim.job.namespace in self._backlog.behind for claim in claimed.claims
-        )
         if need_slots:
             self._last = now
         if turned_away:
@@ -279,7 +266,7 @@ class PrefetchLoop(ClaimLoop):
         # Turns are for one loop, and shorter ones are more even.
         hurried = self._exact.expects_claims() or len(self._backlog.behind) > 1
         batch = SMALL_BATCH if hurried else BATCH
-        ahead = min(CONTENDED_BATCH if self._backlog.is_contended else batch, capacity.ahead_limit)
+        ahead = min(batch, capacity.ahead_limit)
         slots = self._exact.claim_limit
         # The two loops skip different busy lanes.
         is_separate = hurried or self._backlog.behind or saturated or capacity.full_lanes()

@@ -14,12 +14,6 @@ QUIET = 200
 MIN_STORE_STEP: Millis = 2
 MAX_STEP: Millis = 25
 
-CONTENDED_BATCH = 100
-"""Claims or results per transaction while other namespaces wait for those of a backlog."""
-
-CONTENDED_STARTS = 16
-"""Calls started per turn of the event loop then: each store request waits for several turns."""
-
 
 class Pace:
     """Measures the sustained load, and derives from it how long work is gathered."""
