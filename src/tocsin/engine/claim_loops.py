@@ -184,16 +184,15 @@ class DueClaimLoop(ClaimLoop):
         super().__init__(claimer=claimer, poll=poll * 3 // 2)
         self._slots = BATCH
         """Slots to fill per claim; reduced when a lane rejects most claims."""
-        self._last = -NEVER
         self._next = NEVER
-        """The times of the last non-empty claim and of the next claim."""
+        """The time of the next claim."""
         self._earliest_hint = NEVER
         """The earliest hint since the last claim; ``PrefetchLoop``'s results may be older."""
 
     def expects_claims(self) -> bool:
-        """Return whether this loop has work due soon, or has just claimed some."""
+        """Return whether exact work is due soon, or any loop has just claimed some."""
         now = self._clock.now()
-        return self._next - now <= EXACT_WINDOW or now - self._last <= EXACT_WINDOW
+        return min(self._next - now, now - self._claimer.exact_claimed_at) <= EXACT_WINDOW
 
     def notify_due(self, due_at: Millis) -> None:
         """Remember that work is due at ``due_at``, and wake the loop if needed."""
@@ -212,8 +211,6 @@ class DueClaimLoop(ClaimLoop):
         self.last_step = self._clock.monotonic()
         self._next = NEVER if claimed.exact_at is None else claimed.exact_at
         self._pool_at = claimed.pool_at or NEVER
-        if need_slots:
-            self._last = now
         if turned_away:
             # A lane is nearly full: a large claim would mostly be released again.
             self._slots = max(1, 2 * (need_slots - turned_away))

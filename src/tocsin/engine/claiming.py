@@ -66,6 +66,8 @@ class Claimer:
         """How far ahead of their instant fires are claimed, in milliseconds."""
         self.latest: Millis = 0
         """The latest instant at which work was claimed or announced."""
+        self.exact_claimed_at: Millis = 0
+        """When work was last claimed at its due time."""
         self.pools_waiting = False
         """Whether the last claim left executions waiting for a pool."""
         self._wake_at: Millis | None = None
@@ -183,6 +185,8 @@ class Claimer:
         if request.scope is None:
             self.pools_waiting = claimed.pools_waiting
         need_slots = [claim for claim in claimed.claims if claim.execution.exact]
+        if need_slots:
+            self.exact_claimed_at = request.now
         turned_away = self.dispatcher.drop_excess(need_slots)
         if turned_away:
             await self._store.release_claims(incarnation, turned_away, now=self.clock.now())

@@ -87,8 +87,13 @@ class ClaimRequest:
 
     @property
     def is_urgent(self) -> bool:
-        """Whether the request runs before all queued writes; exact work is already due."""
-        return not self.ahead_limit or (self.scope is not None and self.scope.urgent)
+        """Whether the request runs before all queued writes.
+
+        Exact work does, as it is already due, unless that would put a backlog before the others.
+        """
+        if self.scope is not None and self.scope.urgent:
+            return True
+        return not (self.ahead_limit or self.yielding)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
