@@ -8,6 +8,9 @@ from tests.api.dependencies.driver import site
 from tests.api.harness import JOBS, serving
 from tests.api.runners.schedules import NIGHTLY, errors
 from tests.api.sources.inventories import send
+from tests.conformance.rows import sql
+from tests.support.staged_batches import stage_each_job
+from tocsin.domain.errors import StoreFull
 from tocsin.services.jobs.definitions import JobDefaults
 
 __all__ = ["chains", "site"]
@@ -341,3 +344,33 @@ async def test_a_report_starts_the_jobs_that_were_linked_to_its_monitor(chains):
     via = {"build": None, "hidden-on-demand": "job build"}
     via |= dict.fromkeys(["hidden-import", "hidden-mail"], "monitor upload")
     assert await chains.audited("job.trigger") == via
+
+
+@pytest.mark.parametrize(
+    ("parent", "method", "path", "body"),
+    [
+        ("job", "PATCH", "jobs/parent", OFTEN),
+        ("monitor", "PATCH", "monitors/parent", HOURLY),
+        ("unscheduled", "POST", "jobs/parent/trigger", None),
+    ],
+)
+async def test_the_followers_in_an_unfinished_batch_are_reviewed(
+    chains, monkeypatch, parent, method, path, body
+):
+    def fail(*_):
+        raise StoreFull("the disk is full")
+
+    if parent == "monitor":
+        await chains.put("monitors/parent", NIGHTLY | ETL)
+    else:
+        await chains.put("jobs/parent", (NIGHTLY if parent == "job" else {}) | ETL | LOG)
+    after = [{"monitor": "parent"} if parent == "monitor" else "parent"]
+    children = [{"name": f"staged-{name}", "after": after, **LOG} for name in "ab"]
+    await sql(chains.api.store, "DELETE FROM nodes")
+    with monkeypatch.context() as patch:
+        stage_each_job(patch)
+        patch.setattr("tocsin.store.sql.large_writes.insert_next_section", fail)
+        await chains.api.ask("POST", f"{JOBS}:batch", json={"jobs": children}, status=201)
+    assert await chains.api.store.list_unfinished_batches()
+    editor = await chains.server.of(role="editor", tags=["etl"])
+    assert "none of the tags" in await refusal(editor.request(method, f"{API}/{path}", json=body))

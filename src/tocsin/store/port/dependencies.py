@@ -56,7 +56,8 @@ class ChildReader(Protocol):
 
         Below the ``origin`` of a change, these are only the jobs that inherit their schedule.
         Unreadable jobs are left out. With ``unscheduled``, only jobs without a schedule are read,
-        and only through their first parent.
+        and only through their first parent. The first page finishes a committed batch, so that
+        its jobs are included.
         """
 
 

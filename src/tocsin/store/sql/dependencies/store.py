@@ -76,14 +76,21 @@ class SqlDependencies(SqlJobs, DependencyStore):
         return count_generations_below(conn, job_id, limit=limit)
 
     @override
+    async def list_followers(
+        self, origin: Job | Monitor, cursor: FollowerCursor, *, unscheduled: bool = False
+    ) -> tuple[Sequence[Follower], FollowerCursor | None]:
+        if cursor == FollowerCursor(origin.id):
+            await self.finish_batch(origin.namespace)
+        return await self._read_followers(origin, cursor, unscheduled=unscheduled)
+
     @read_transaction
-    def list_followers(
+    def _read_followers(
         self,
         conn: Connection,
         origin: Job | Monitor,
         cursor: FollowerCursor,
         *,
-        unscheduled: bool = False,
+        unscheduled: bool,
     ) -> tuple[Sequence[Follower], FollowerCursor | None]:
         is_direct = cursor.parent_id == origin.id
         rows, rest = list_follower_rows(conn, cursor, is_direct=is_direct, unscheduled=unscheduled)
