@@ -10,6 +10,7 @@ from tests.support.scale import sampled
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.deadlines import check_deadlines
 from tocsin.store.sql.calendars import edits
+from tocsin.store.sql.dependencies import store as dependencies
 
 BERLIN = ZoneInfo("Europe/Berlin")
 CALENDAR = "/api/v1/calendars/office"
@@ -261,6 +262,38 @@ async def test_a_child_that_has_the_new_days_before_its_parent_blocks_nothing(ap
     await api.store.check_dependencies(now=api.clock.now)
     await api.store.finish_large_writes(api.clock.now)
     await api.store.check_dependencies(now=api.clock.now)
+    assert (await api.store.pending_work(api.clock.now, key="")).dependencies_at is None
+
+
+async def test_children_that_cannot_follow_yet_are_not_retried_ahead_of_others(api, monkeypatch):
+    async def check_all():
+        for _ in range(10):
+            if not await api.store.check_dependencies(now=api.clock.now):
+                return
+        pytest.fail("it keeps reporting more work")
+
+    names = [f"child-{number}" for number in range(dependencies.STALE_PER_TRANSACTION)]
+    await api.create(name="pay", schedule=PAYDAY)
+    await api.create(name="other")
+    await api.create(name="follower", schedule=None, after=["other"])
+    for name in names:
+        await api.create(name=name, schedule=None, after=["pay"])
+    await api.ask("POST", f"{JOBS}/pay/pause")
+    with monkeypatch.context() as patch:
+        find = edits.find_outdated_users  # The paused parent is due last.
+        patch.setattr(edits, "find_outdated_users", lambda *of: [sum(find(*of)[:-1], [])])
+        await close_interrupted(api, monkeypatch, "02-25")
+    for name in names:
+        await api.ask("POST", f"{JOBS}/{name}/pause")
+    api.clock.now += 1
+    with monkeypatch.context() as patch:
+        patch.setattr(dependencies, "EDITS_PER_TRANSACTION", 0)
+        await api.ask("PATCH", f"{JOBS}/other", json={"name": "renamed"})
+    await check_all()
+    assert (await api.get(f"{JOBS}/follower"))["after"] == ["renamed"]
+    assert (await api.store.pending_work(api.clock.now, key="")).dependencies_at is not None
+    await api.store.finish_large_writes(api.clock.now)
+    await check_all()
     assert (await api.store.pending_work(api.clock.now, key="")).dependencies_at is None
 
 

@@ -97,6 +97,8 @@ class DependencyWork:
     """The ids of waiting executions whose check is due."""
     stale: list[str] = field(default_factory=list)
     """The ids of jobs that must follow an earlier edit of a parent."""
+    has_advanced: bool = False
+    """Set at the end if any such job has followed, or has moved behind the others."""
 
     def mark_changed(self, parent_id: str, first: Millis, last: Millis) -> None:
         """Have the runs checked that wait for a parent's periods in ``[first, last]``."""

@@ -15,7 +15,7 @@ from tocsin.domain.dependencies.graph import (
 )
 from tocsin.domain.dependencies.pairing import LinkedParent
 from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule.previous_time import newest_at_or_before
@@ -29,6 +29,9 @@ from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches
+
+PUT_BACK_BY: Millis = 10 * SECOND
+"""The children of edits within this time go ahead of one that could not follow its parent."""
 
 link = job_parents.c
 
@@ -46,6 +49,11 @@ _LINKS_TO = select(job_parents).where(in_ids(link.parent_id))
 _STALE = select(link.job_id).where(text(STALE)).order_by(link.stale_since).limit(bindparam("limit"))
 _UPDATE_CHILDREN = update(job_parents).where(link.parent_id == bindparam("of"))
 _MARK_FRESH = update(job_parents).where(in_ids(link.job_id), text(STALE)).values(stale_since=None)
+_PUT_BACK = (
+    update(job_parents)
+    .where(in_ids(link.job_id), link.stale_since <= bindparam("now"))
+    .values(stale_since=bindparam("at"))
+)
 _MONITORS = (
     select(monitors, watches.c.reports, watches.c.data)
     .join_from(monitors, watches, watches.c.monitor_id == monitors.c.id)
@@ -228,16 +236,20 @@ class ParentLinks:
             conn.execute(_UPDATE_CHILDREN, {"of": before.id, **edit})
         return is_stale
 
-    def mark_followed(self, job_ids: Collection[str]) -> None:
-        """Clear the mark of those jobs whose definitions agree with their parents."""
+    def mark_followed(self, job_ids: Collection[str]) -> int:
+        """Clear the marks of jobs whose definitions agree with their parents; return how many."""
         definitions = self.load_jobs(job_ids)
         fresh = [
             job_id
             for job_id, parents in self.load(job_ids).items()
             if job_id not in definitions or _follows(definitions[job_id], parents)
         ]
-        for part in sorted_chunks(fresh):
-            self._conn.execute(_MARK_FRESH, {"ids": part})
+        return self._conn.execute(_MARK_FRESH, {"ids": fresh}).rowcount if fresh else 0
+
+    def put_back(self, job_ids: Collection[str], now: Millis) -> int:
+        """Move the marks that jobs still have behind the others; return how many have moved."""
+        values = {"ids": sorted(job_ids), "now": now, "at": now + PUT_BACK_BY}
+        return self._conn.execute(_PUT_BACK, values).rowcount
 
 
 def mark_postponed(conn: Connection, monitor: Monitor, due: Millis, now: Millis) -> None:

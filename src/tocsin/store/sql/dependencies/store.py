@@ -1,7 +1,6 @@
 """The SQL implementation of ``DependencyStore``, and the last step of related transactions."""
 
 from collections.abc import Sequence
-from itertools import accumulate
 
 from sqlalchemy import Connection
 from typing_extensions import override
@@ -17,7 +16,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.repeats import find_covering_run
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore, FollowerCursor
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.common.base import engine_transaction, read_transaction
+from tocsin.store.sql.common.base import read_transaction
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies.followers import (
     MAX_FOLLOW_COST,
@@ -103,20 +102,18 @@ class SqlDependencies(SqlJobs, DependencyStore):
         return [follower for follower in followers if is_direct or follower.inherits], rest
 
     @override
-    @engine_transaction
-    def check_dependencies(self, tx: Transaction, *, now: Millis) -> bool:
-        due = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
-        stale = list_stale_children(tx.conn, STALE_PER_TRANSACTION)
-        if due or stale:
-            work = tx.dependency_work(now)
-            work.due += due
-            work.stale += stale
-        costs = accumulate(measure_follow(tx.conn, job_id) for job_id in stale)
-        return (
-            len(due) == WAITS_PER_TRANSACTION
-            or len(stale) == STALE_PER_TRANSACTION
-            or any(cost >= MAX_FOLLOW_COST for cost in costs)
-        )
+    async def check_dependencies(self, *, now: Millis) -> bool:
+        def check(tx: Transaction) -> DependencyWork | None:
+            due = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
+            stale = list_stale_children(tx.conn, STALE_PER_TRANSACTION)
+            if due or stale:
+                work = tx.dependency_work(now)
+                work.due += due
+                work.stale += stale
+            return tx.dependencies
+
+        done = await self._write(check, "engine")
+        return done is not None and (len(done.due) == WAITS_PER_TRANSACTION or done.has_advanced)
 
     def _finish_dependency_work(self, tx: Transaction, work: DependencyWork) -> DependencyChanges:
         """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
@@ -124,7 +121,8 @@ class SqlDependencies(SqlJobs, DependencyStore):
         changes, now = DependencyChanges(), work.now
         links = ParentLinks(conn, self._statements, self._cache)
         waits = WaitResolver(tx, links, changes, now)
-        followed = self._follow_edits(tx, links, work, changes)
+        tried = self._follow_edits(tx, links, work, changes)
+        followed = {job_id for job_id, agrees in tried.items() if agrees}
         _start_followers(tx, links, work)
         # By default a run waits until the next one, whose success must not precede its end.
         due = {*work.due, *find_due_waits_of_jobs(conn, (one.job_id for one in work.new_runs), now)}
@@ -139,8 +137,9 @@ class SqlDependencies(SqlJobs, DependencyStore):
                 raise used_parent_error(name)
         for before in work.edited.values():
             changes.more |= links.mark_edited(before, followed, now)
-        if followed:
-            links.mark_followed(followed)
+        if tried:
+            marks = links.mark_followed(followed) + links.put_back(tried, now)
+            work.has_advanced = bool(marks or changes.jobs)
         save_results(conn, work.results, work.reopened, now)
         for result in work.results:
             work.mark_changed(result.parent_id, result.period, result.period)
@@ -154,26 +153,22 @@ class SqlDependencies(SqlJobs, DependencyStore):
 
     def _follow_edits(
         self, tx: Transaction, links: ParentLinks, work: DependencyWork, changes: DependencyChanges
-    ) -> set[str]:
-        """Pass new names and schedules on to children, and to theirs; return those that agree."""
-        followed: set[str] = set()
+    ) -> dict[str, bool]:
+        """Pass new names and schedules on to children, and to theirs; return ``_follow`` by id."""
+        tried: dict[str, bool] = {}
         seen: set[str] = set()
-        children = list(dict.fromkeys(work.stale))
+        children = list(dict.fromkeys(reversed(work.stale)))
         room = MAX_FOLLOW_COST
-        while len(followed) < EDITS_PER_TRANSACTION:
-            if children and room <= 0:
-                changes.more = True
-                break
+        while len(tried) < EDITS_PER_TRANSACTION and room > 0:
             if children:
                 room -= measure_follow(tx.conn, job_id := children.pop())
-                if self._follow(tx, links, job_id, work.now, changes):
-                    followed.add(job_id)
+                tried[job_id] = self._follow(tx, links, job_id, work.now, changes)
             elif parent_id := min(work.edited.keys() - seen, default=None):
                 seen.add(parent_id)
                 children = list(list_child_ids(tx.conn, parent_id, EDITS_PER_TRANSACTION))
             else:
                 break
-        return followed
+        return tried
 
     def _follow(
         self,
