@@ -89,15 +89,3 @@ async def test_only_a_worker_loads_all_of_a_namespaces_calendars(api, monkeypatc
     assert await api.get(f"{API}/calendars") == on_node
     monkeypatch.setattr(api.context.services.workers, "_has_room", lambda *_: False)
     await api.ask("GET", f"{API}/calendars", status=507)
-
-
-async def test_the_store_searches_no_cycle_from_a_job_that_is_nobodys_ancestor(api, monkeypatch):
-    await api.create(name="root")
-    await api.create(name="middle")
-    await api.create(name="leaf", after=["middle"])
-    searched = []
-    monkeypatch.setattr(
-        "tocsin.store.sql.dependencies.parent_links.find_cycle", lambda job, _: searched.append(job)
-    )
-    await api.ask("PATCH", f"{JOBS}/middle", json={"after": ["root"]})
-    assert not searched

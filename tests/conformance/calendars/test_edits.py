@@ -1,6 +1,7 @@
 """Edits of a calendar reach its jobs, monitors and silences, on each store and through the API."""
 
 from datetime import datetime
+from itertools import chain
 from zoneinfo import ZoneInfo
 
 import pytest
@@ -281,7 +282,7 @@ async def test_children_that_cannot_follow_yet_are_not_retried_ahead_of_others(a
     await api.ask("POST", f"{JOBS}/pay/pause")
     with monkeypatch.context() as patch:
         find = edits.find_outdated_users  # The paused parent is due last.
-        patch.setattr(edits, "find_outdated_users", lambda *of: [sum(find(*of)[:-1], [])])
+        patch.setattr(edits, "find_outdated_users", lambda *of: [[*chain(*find(*of)[:-1])]])
         await close_interrupted(api, monkeypatch, "02-25")
     for name in names:
         await api.ask("POST", f"{JOBS}/{name}/pause")

@@ -53,7 +53,7 @@ def summary_json(execution: Execution) -> ExecutionSummary:
         summary["repair"] = True
     if execution.context is not None and (wait := execution.context.wait) is not None:
         summary["parents"] = [_need_json(one) for one in wait.needs]
-        if execution.awaits_parents:
+        if execution.awaits_parents and wait.until:
             summary["wait_until"] = format_instant(wait.until)
     return summary
 

@@ -25,6 +25,7 @@ from tocsin.domain.alerts.job_signals import (
 from tocsin.domain.alerts.rules_and_silences import Rule, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase, missing_worker_signal
+from tocsin.domain.dependencies.waits import find_wait_end
 from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.after_attempt import was_rescheduled
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
@@ -243,6 +244,8 @@ def _parent_wait_problems(activity: JobActivity) -> Iterator[Signal]:
     """Yield a problem for each run that is blocked, or whose wait no node has ended in time."""
     for run in activity.awaiting_parents:
         until = run.due if run.parent_wait is None else run.parent_wait.until
+        if run.parent_wait and not until and (spec := activity.allowance.spec):
+            until = find_wait_end(run, spec, run.parent_wait.since)
         yield given_up_signal(run, until + START_WITHIN)
         if run.parent_wait is not None and run.parent_wait.blocked_at is not None:
             yield blocked_signal(run)

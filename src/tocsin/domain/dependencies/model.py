@@ -73,7 +73,7 @@ class ParentWait(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     since: Millis
     until: Millis = 0
-    """When the run is skipped, or a standby starts."""
+    """When the run is skipped, or a standby starts; 0 until its parents are first checked."""
     needs: tuple[Need, ...] = ()
     causes: tuple[str, ...] = ()
     """Once the run is skipped: the ids of its unmet parents, then of those that they waited for."""

@@ -10,7 +10,7 @@ from tocsin.domain.dependencies.model import Need, ParentWait
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, SECOND, Millis
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.parents import Standing, check_parents
 from tocsin.domain.periods.reader import PeriodReader
@@ -97,7 +97,7 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     standings = {check.standing for check in checked}
     misses_at = [check.check_at for check in checked if check.need.standby and check.check_at]
     only_standby = len(misses_at) == len(checked)
-    until = max([*misses_at, 0 if only_standby else _find_end(run, job, wait.since)])
+    until = max([*misses_at, 0 if only_standby else find_wait_end(run, job.spec, wait.since)])
     wait = replace(
         wait,
         until=until,
@@ -121,12 +121,13 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     return Decision(outcome=outcome, wait=wait, check_at=min([until, *checks]))
 
 
-def _find_end(run: Execution, job: Job, since: Millis) -> Millis:
+def find_wait_end(run: Execution, spec: JobSpec, since: Millis) -> Millis:
+    """Return when a run gives up on the parents that it has waited for ``since``."""
     start = run.due if since - run.due <= PLANNED_ON_TIME else since
-    if job.spec.wait is not None:
-        return start + job.spec.wait
+    if spec.wait is not None:
+        return start + spec.wait
     try:
-        return job.spec.schedule.next_after(start) or start + LAST_RUN_WAIT
+        return spec.schedule.next_after(start) or start + LAST_RUN_WAIT
     except ValueError:  # An unknown time zone.
         return start + LAST_RUN_WAIT
 

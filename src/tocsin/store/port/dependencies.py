@@ -6,6 +6,7 @@ The other methods of the store keep dependencies up to date in their own transac
   cycle, and deleting a parent raises ``Conflict``.
 - Renaming or rescheduling a parent updates the definitions of its children.
 - A parent's result releases the runs that waited only for it.
+- A new waiting run is paired with its parents' periods.
 
 What such a transaction cannot do at once is due for ``check_dependencies`` immediately.
 """

@@ -20,9 +20,10 @@ from tocsin.store.sql.backfills.store import SqlBackfills
 from tocsin.store.sql.claims.store import SqlClaims
 from tocsin.store.sql.common.base import Database, WriteKind
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.transaction import NewLinks, Transaction
 from tocsin.store.sql.components.store import SqlComponents
 from tocsin.store.sql.deferred.store import SqlDeferred
+from tocsin.store.sql.dependencies.cycles import LongSearch
 from tocsin.store.sql.dependencies.store import SqlDependencies
 from tocsin.store.sql.executions.finished_runs import finish_transaction
 from tocsin.store.sql.executions.store import SqlExecutions
@@ -94,13 +95,21 @@ class SqlStore(
 
     @override
     async def _try_write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
+        searched: dict[NewLinks, str] = {}
+
         def run(conn: Connection) -> tuple[T, DependencyChanges | None, bool]:
-            tx = Transaction(conn, self._statements, self._cache)
+            tx = Transaction(conn, self._statements, self._cache, searched)
             result = work(tx)
             changes = finish_transaction(tx, self._finish_dependency_work)
             return result, changes, tx.alerts.wake
 
-        result, changes, wake = await self._db.write(run, kind)
+        outcome = None
+        while outcome is None:
+            try:
+                outcome = await self._db.write(run, kind)
+            except LongSearch as search:
+                searched[search.links] = await self._search_for_cycle(search.links)
+        result, changes, wake = outcome
         if wake:
             self._on_alert_work()
         if changes is not None:

@@ -24,7 +24,6 @@ from tocsin.store.sql.calendars.stale_copies import load_open_days
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.dependencies.parent_links import mark_postponed
 from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import revise_waiting_executions
@@ -92,11 +91,12 @@ def update_users(
     job_ids = [user.id for user in users if user.is_job]
     edited = _update_jobs(tx, namespace, name, days, now, job_ids=job_ids)
     lock_dependencies(conn)  # Now, because the caller goes on to lock the incidents.
+    work = tx.dependency_work(now)
     for monitor, before, step in steps:
         edited.append(monitor.id)
         if due := find_postponed_run(monitor, before, step.state, now):
-            mark_postponed(conn, monitor, due, now)  # Or its previous success would count.
-    tx.dependency_work(now).with_new_days += edited
+            work.postponed.append((monitor, due))  # Or its previous success would count.
+    work.with_new_days += edited
 
 
 def _update_jobs(

@@ -13,6 +13,13 @@ _SET = (
     .where(facts.c.name == bindparam("of"), facts.c.value == bindparam("was"))
     .values(value=bindparam("to"))
 )
+_DELETE = delete(facts).where(facts.c.name == bindparam("of"))
+_DELETE_IF = _DELETE.where(facts.c.value == bindparam("was"))
+_LIST = (
+    select(facts)
+    .where(facts.c.name >= bindparam("first"), facts.c.name < bindparam("end"))
+    .order_by(facts.c.name)
+)
 
 
 def get_metadata(conn: Connection, name: str, *, lock: bool = False) -> str | None:
@@ -23,12 +30,17 @@ def get_metadata(conn: Connection, name: str, *, lock: bool = False) -> str | No
 
 def has_prefix(prefix: str) -> ColumnElement[bool]:
     """Match the metadata keys that start with a prefix. Unlike ``LIKE``, a range uses the index."""
-    return (facts.c.name >= prefix) & (facts.c.name < prefix[:-1] + chr(ord(prefix[-1]) + 1))
+    return (facts.c.name >= prefix) & (facts.c.name < _prefix_end(prefix))
 
 
-def list_metadata(conn: Connection, prefix: str) -> dict[str, str]:
+def _prefix_end(prefix: str) -> str:
+    return prefix[:-1] + chr(ord(prefix[-1]) + 1)
+
+
+def list_metadata(conn: Connection, prefix: str, *, limit: int | None = None) -> dict[str, str]:
     """Return the values of the metadata keys that start with a prefix, by the rest of the key."""
-    rows = conn.execute(select(facts).where(has_prefix(prefix)))
+    query = _LIST if limit is None else _LIST.limit(limit)
+    rows = conn.execute(query, {"first": prefix, "end": _prefix_end(prefix)})
     return {name.removeprefix(prefix): value for name, value in rows}
 
 
@@ -37,6 +49,13 @@ def set_metadata(conn: Connection, name: str, value: str, *, if_value: str | Non
     if if_value is None:
         return insert_if_new(conn, facts, {"name": name, "value": value})
     return conn.execute(_SET, {"of": name, "was": if_value, "to": value}).rowcount == 1
+
+
+def delete_metadata(conn: Connection, name: str, *, if_value: str | None = None) -> bool:
+    """Delete a metadata key, unless it differs from ``if_value``; return whether it did."""
+    if if_value is None:
+        return conn.execute(_DELETE, {"of": name}).rowcount == 1
+    return conn.execute(_DELETE_IF, {"of": name, "was": if_value}).rowcount == 1
 
 
 def lock_metadata(conn: Connection, name: str, default: str) -> str:
@@ -57,7 +76,7 @@ def write_and_undo(conn: Connection) -> None:
     """Add and delete a key that nothing else uses, so that the commit has to reach the disk."""
     name = "trial_write"
     set_metadata(conn, name, "", if_value=None)
-    conn.execute(delete(facts).where(facts.c.name == name))
+    delete_metadata(conn, name)
 
 
 def _lock_or_create_key(conn: Connection, name: str, default: str) -> str | None:

@@ -4,6 +4,7 @@ A function that takes a ``Transaction`` may cause alerts or affect other jobs. O
 ``Connection`` cannot.
 """
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -73,6 +74,14 @@ class Inheritance(NamedTuple):
     """The parent, if a report has brought the success."""
 
 
+class NewLinks(NamedTuple):
+    """The jobs that an edit adds to the parents of an existing job."""
+
+    namespace: str
+    job_id: str
+    parent_ids: frozenset[str]
+
+
 @dataclass(slots=True)
 class DependencyWork:
     """The changes of one transaction that links, results and waits must follow."""
@@ -91,6 +100,8 @@ class DependencyWork:
     """Renamed, rescheduled or paused jobs and monitors as they were before, by id."""
     with_new_days: list[str] = field(default_factory=list)
     """The ids of jobs and monitors whose calendar was edited."""
+    postponed: list[tuple[Monitor, Millis]] = field(default_factory=list)
+    """The monitors whose calendar has postponed a run, with its due time."""
     deleted: dict[str, str] = field(default_factory=dict)
     """The names of deleted jobs and monitors, by id."""
     due: list[str] = field(default_factory=list)
@@ -113,6 +124,8 @@ class Transaction:
     conn: Connection
     statements: Statements
     cache: JobCache
+    searched: Mapping[NewLinks, str] = field(default_factory=dict)
+    """The links that were searched for cycles after an earlier attempt, with their tokens."""
     alerts: AlertWork = field(default_factory=AlertWork)
     dependencies: DependencyWork | None = None
 

@@ -14,7 +14,7 @@ from tocsin.store.sql.common.ids import FIRST_ID
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.jobs.tables import jobs
 
-MAX_FOLLOW_COST = 262_144
+MAX_FOLLOW_COST = 131_072
 """The ``measure_follow`` of the children in one transaction: about 50 ms."""
 
 link, _below = job_parents.c, job_parents.alias("below").c

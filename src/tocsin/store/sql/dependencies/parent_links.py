@@ -1,15 +1,12 @@
 """The links from jobs to their parents."""
 
-from collections.abc import Collection, Iterable, Sequence
-from collections.abc import Set as AbstractSet
-from typing import Any
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, bindparam, delete, exists, func, select, text, update
+from sqlalchemy import Connection, Select, bindparam, delete, select, text, update
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.graph import (
-    cycle_error,
-    find_cycle,
     follow_parents,
     unknown_parent_error,
 )
@@ -22,6 +19,9 @@ from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.transaction import NewLinks
+from tocsin.store.sql.dependencies.cycles import check_new_links, reject_cycles_among
+from tocsin.store.sql.dependencies.edited_parents import LinkWriter, load_unfinished_edits
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
 from tocsin.store.sql.dependencies.work import has_children
 from tocsin.store.sql.executions.descriptions import load_job_outlines
@@ -33,11 +33,13 @@ from tocsin.store.sql.monitors.tables import monitors, watches
 PUT_BACK_BY: Millis = 10 * SECOND
 """The children of edits within this time go ahead of one that could not follow its parent."""
 
+LINKS_COMPARED = 50
+"""The links to a monitor that are read to find one from before its run was postponed."""
+
 link = job_parents.c
 
 # Prebuilt: building these statements takes longer than running them.
 _LINKS = select(job_parents).where(in_ids(link.job_id)).order_by(link.job_id, link.position)
-_PARENT_IDS = select(link.job_id, link.parent_id).where(in_ids(link.job_id))
 _UNLINK = delete(job_parents).where(in_ids(link.job_id))
 _CHILDREN = (
     select(link.job_id)
@@ -45,9 +47,9 @@ _CHILDREN = (
     .order_by(link.job_id)
     .limit(bindparam("limit"))
 )
+_FIRST_LINKS = _CHILDREN.with_only_columns(job_parents)
 _LINKS_TO = select(job_parents).where(in_ids(link.parent_id))
 _STALE = select(link.job_id).where(text(STALE)).order_by(link.stale_since).limit(bindparam("limit"))
-_UPDATE_CHILDREN = update(job_parents).where(link.parent_id == bindparam("of"))
 _MARK_FRESH = update(job_parents).where(in_ids(link.job_id), text(STALE)).values(stale_since=None)
 _PUT_BACK = (
     update(job_parents)
@@ -69,6 +71,21 @@ _ID_BY_NAME = {
     )
 }
 _FORGET_RESULTS = delete(parent_results).where(parent_results.c.parent_id == bindparam("of"))
+_RESULT = select(parent_results.c.period).where(
+    parent_results.c.parent_id == bindparam("of"), parent_results.c.period == bindparam("time")
+)
+
+
+class Link(NamedTuple):
+    """A row of ``job_parents``."""
+
+    job_id: str
+    parent_id: str
+    kind: str
+    position: int
+    stale_since: Millis | None
+    rescheduled_at: Millis | None
+    last_period: Millis | None
 
 
 def list_child_ids(conn: Connection, parent_id: str, limit: int) -> Sequence[str]:
@@ -99,6 +116,7 @@ class ParentLinks:
         self._conn = conn
         self._statements = statements
         self._cache = cache
+        self.writer = LinkWriter(conn)
 
     def load_jobs(self, ids: Iterable[str]) -> dict[str, Job]:
         """Load the outlines of jobs by id, omitting unreadable ones."""
@@ -128,17 +146,27 @@ class ParentLinks:
             found.setdefault(row.job_id, []).append(parent)
         return found
 
-    def _load_rows(self, job_ids: Iterable[str]) -> list[Any]:
-        parts = sorted_chunks(job_ids)
-        return [row for part in parts for row in self._conn.execute(_LINKS, {"ids": part})]
+    def _load_rows(self, job_ids: Iterable[str]) -> list[Link]:
+        return self._read(_LINKS, [{"ids": part} for part in sorted_chunks(job_ids)])
 
-    def save(self, children: Collection[Job], now: Millis) -> list[LinkedParent]:
+    def _read(self, query: Select[Any], parts: Sequence[Mapping[str, object]]) -> list[Link]:
+        # First, because another transaction may write the last links and remove their mark.
+        edits: Mapping[str, Any] = load_unfinished_edits(self._conn) if parts else {}
+        rows = (Link(*row) for part in parts for row in self._conn.execute(query, part))
+        return [
+            row._replace(**edits[row.parent_id].values) if row.parent_id in edits else row
+            for row in rows
+        ]
+
+    def save(
+        self, children: Collection[Job], now: Millis, searched: Mapping[NewLinks, str]
+    ) -> list[LinkedParent]:
         """Link jobs to the parents that they name now; return the parents of the new links.
 
-        Raises ``InvalidInput`` for an unknown parent or a cycle.
+        Raises ``InvalidInput`` for an unknown parent or a cycle; see ``check_new_links``.
         """
         conn = self._conn
-        before: dict[str, dict[str, Any]] = {job.id: {} for job in children}
+        before: dict[str, dict[str, Link]] = {job.id: {} for job in children}
         for row in self._load_rows(before):
             before[row.job_id][row.parent_id] = row
         rows = self._build_rows(children, before)
@@ -147,10 +175,7 @@ class ParentLinks:
         if rows:
             conn.execute(job_parents.insert(), rows)
         added = [row for row in rows if row["parent_id"] not in before[row["job_id"]]]
-        linked = {row["job_id"] for row in added if row["kind"] == SubjectKind.JOB}
-        # No older job can have a new one as its parent yet.
-        are_new = all(job.version == 1 for job in children)
-        self._reject_cycles(linked, before.keys() if are_new else None)
+        _reject_cycles(conn, children, added, searched)
         former = {parent_id for links in before.values() for parent_id in links}
         for parent_id in sorted(former - {row["parent_id"] for row in rows}):
             if not has_children(conn, parent_id):
@@ -164,7 +189,7 @@ class ParentLinks:
         return [*{one.id: one for own in parents.values() for one in own if one.id in new}.values()]
 
     def _build_rows(
-        self, children: Collection[Job], before: dict[str, dict[str, Any]]
+        self, children: Collection[Job], before: dict[str, dict[str, Link]]
     ) -> list[dict[str, Any]]:
         ids: dict[tuple[SubjectKind, str, str], str | None] = {}
         rows = []
@@ -198,25 +223,6 @@ class ParentLinks:
                 )
         return rows
 
-    def _reject_cycles(self, job_ids: Collection[str], within: AbstractSet[str] | None) -> None:
-        # Only a job with children can be part of a cycle.
-        suspects = [job_id for job_id in sorted(job_ids) if has_children(self._conn, job_id)]
-        parents: dict[str, list[str]] = {}
-        ancestors: set[str] = set()
-        level = set(suspects)
-        while level:
-            parents.update({job_id: [] for job_id in level})
-            for part in sorted_chunks(level):
-                for job_id, parent_id in self._conn.execute(_PARENT_IDS, {"ids": part}).all():
-                    parents[job_id].append(parent_id)
-            above = {parent_id for job_id in level for parent_id in parents[job_id]}
-            ancestors |= above
-            level = above - parents.keys()
-            if within is not None:
-                level &= within
-        if any(find_cycle(job_id, parents) for job_id in suspects if job_id in ancestors):
-            raise cycle_error()
-
     def mark_edited(self, before: Job | Monitor, followed: Collection[str], now: Millis) -> bool:
         """Update the links to an edited parent; return whether any child has yet to follow it."""
         conn = self._conn
@@ -225,7 +231,8 @@ class ParentLinks:
             return False
         linked = self.load(children[:1])[children[0]]
         (parent,) = (candidate for candidate in linked if candidate.id == before.id)
-        after, edit = parent.subject or before, {}
+        after = parent.subject or before
+        edit: dict[str, Millis | None] = {}
         if before.spec.schedule != after.spec.schedule:
             edit = {"rescheduled_at": now, "last_period": _last_period(before, parent, now)}
         elif before.name == after.name:
@@ -233,8 +240,23 @@ class ParentLinks:
         if is_stale := not set(children).issubset(followed):
             edit["stale_since"] = now
         if edit:
-            conn.execute(_UPDATE_CHILDREN, {"of": before.id, **edit})
+            self.writer.write(before.id, edit)
         return is_stale
+
+    def mark_postponed(self, monitor: Monitor, due: Millis, now: Millis) -> None:
+        """Make children need a monitor's result for the period ``due``, or for a later one.
+
+        A run that is postponed again keeps its first due time, for which the children already wait.
+        """
+        if not (rows := self._read(_FIRST_LINKS, [{"of": monitor.id, "limit": LINKS_COMPARED}])):
+            return
+        latest, schedule = max(rows, key=lambda row: row.last_period or 0), monitor.spec.schedule
+        previous = (schedule and newest_at_or_before(schedule, now)) or 0
+        awaited = {"of": monitor.id, "time": latest.last_period}
+        edit: dict[str, Millis | None] = {"rescheduled_at": now, "last_period": due}
+        if (latest.last_period or 0) > previous and not self._conn.scalar(_RESULT, awaited):
+            edit = {"rescheduled_at": latest.rescheduled_at, "last_period": latest.last_period}
+        self.writer.write(monitor.id, edit)
 
     def mark_followed(self, job_ids: Collection[str]) -> int:
         """Clear the marks of jobs whose definitions agree with their parents; return how many."""
@@ -252,16 +274,20 @@ class ParentLinks:
         return self._conn.execute(_PUT_BACK, values).rowcount
 
 
-def mark_postponed(conn: Connection, monitor: Monitor, due: Millis, now: Millis) -> None:
-    """Make children need a monitor's result for the period ``due``, or for a later one.
-
-    A run that is postponed again keeps its first due time, for which the children already wait.
-    """
-    schedule, result = monitor.spec.schedule, parent_results.c
-    previous = (schedule and newest_at_or_before(schedule, now)) or 0
-    has_run = exists().where(result.parent_id == link.parent_id, result.period == link.last_period)
-    statement = _UPDATE_CHILDREN.where((func.coalesce(link.last_period, 0) <= previous) | has_run)
-    conn.execute(statement, {"of": monitor.id, "rescheduled_at": now, "last_period": due})
+def _reject_cycles(
+    conn: Connection,
+    children: Collection[Job],
+    added: Sequence[Mapping[str, Any]],
+    searched: Mapping[NewLinks, str],
+) -> None:
+    gained: dict[str, set[str]] = {}
+    for row in added:
+        if row["kind"] == SubjectKind.JOB:
+            gained.setdefault(row["job_id"], set()).add(row["parent_id"])
+    linked = [(job, frozenset(gained[job.id])) for job in children if job.id in gained]
+    reject_cycles_among({job.id: parents for job, parents in linked if job.version == 1})
+    edits = [NewLinks(job.namespace, job.id, parents) for job, parents in linked if job.version > 1]
+    check_new_links(conn, edits, searched)
 
 
 def _follows(job: Job, parents: Sequence[LinkedParent]) -> bool:

@@ -5,10 +5,11 @@ until a row of ``parent_waits`` wakes it. The overlap policy applies when it is 
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from itertools import islice
 from typing import Any
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
+from sqlalchemy import Connection, bindparam, delete, func, select, text, update
 
 from tocsin.domain.alerts.blocked_runs import blocked_signal
 from tocsin.domain.claims.misfire_and_overlap import (
@@ -18,20 +19,22 @@ from tocsin.domain.claims.misfire_and_overlap import (
     is_replaceable,
     queue_on_overlap,
 )
-from tocsin.domain.dependencies.model import Need, ParentWait
+from tocsin.domain.dependencies.model import MAX_PARENTS, Need, ParentWait
 from tocsin.domain.dependencies.waits import Decision, Outcome, decide, list_likely_needs
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.run_context import context_to_text, update_context
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.dependencies import DependencyChanges
+from tocsin.store.port.write_cost import divide_by_cost
 from tocsin.store.sql.alerts.signals import add_signals
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks
-from tocsin.store.sql.dependencies.tables import parent_waits
+from tocsin.store.sql.dependencies.tables import job_parents, parent_waits
+from tocsin.store.sql.dependencies.wakeups import make_due
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import lock_unfinished_executions, write_cancellations
@@ -53,52 +56,46 @@ _TRY_LOCK_JOBS = select(jobs.c.id).where(in_ids(jobs.c.id)).with_for_update(skip
 _UPDATE = update(executions).where(executions.c.id == bindparam("key"))
 _OF_RUNS = in_ids(wait.execution_id)
 _DELETE = delete(parent_waits).where(_OF_RUNS)
-_POSTPONE = update(parent_waits).where(_OF_RUNS).values(check_at=bindparam("at"))
 _REPORTED = select(wait.execution_id, wait.parent_id).where(_OF_RUNS, wait.report_from.is_(None))
-_RUNS = select(wait.execution_id)
+_RUNS = select(wait.execution_id, wait.job_id)
 _DUE = _RUNS.where(wait.check_at <= bindparam("now"))
 _FIRST_DUE = _DUE.order_by(wait.check_at).limit(bindparam("limit"))
-_DUE_OF_JOBS = _DUE.where(in_ids(wait.job_id))
-_OF_JOBS = _RUNS.where(in_ids(wait.job_id))
-_OF_PARENTS = _RUNS.where(in_ids(wait.parent_id))
-_WOKEN = select(wait.execution_id, wait.parent_id, wait.period).where(
-    in_ids(wait.parent_id),
-    or_(wait.period.between(bindparam("first"), bindparam("last")), wait.period.is_(None)),
+_DUE_OF_JOBS = _DUE.where(in_ids(wait.job_id)).limit(bindparam("limit"))
+_PARENT_COUNTS = (
+    select(job_parents.c.job_id, func.count())
+    .where(in_ids(job_parents.c.job_id))
+    .group_by(job_parents.c.job_id)
 )
 _AWAITED = select(wait.parent_id).where(in_ids(wait.job_id)).distinct().order_by(wait.parent_id)
 
 
-def list_due_waits(conn: Connection, now: Millis, limit: int) -> Sequence[str]:
-    """Return the executions whose check is due, once for each parent that they wait for."""
-    return conn.scalars(_FIRST_DUE, {"now": now, "limit": limit}).all()
+def list_due_waits(conn: Connection, now: Millis, limit: int) -> Sequence[tuple[str, str]]:
+    """Return the executions whose check is due and their jobs, once for each awaited parent."""
+    return conn.execute(_FIRST_DUE, {"now": now, "limit": limit}).all()
 
 
-def find_due_waits_of_jobs(conn: Connection, job_ids: Iterable[str], now: Millis) -> set[str]:
-    """Return the waiting executions of jobs whose check is due."""
-    return _find(conn, _DUE_OF_JOBS, job_ids, now=now)
+def list_due_waits_of_jobs(
+    conn: Connection, job_ids: Collection[str], now: Millis, limit: int
+) -> Sequence[tuple[str, str]]:
+    """Like ``list_due_waits``, for some jobs and in no order."""
+    values = {"ids": sorted(job_ids), "now": now, "limit": limit}
+    return conn.execute(_DUE_OF_JOBS, values).all() if job_ids else ()
 
 
-def find_affected_waits(
-    conn: Connection,
-    changed: Mapping[str, tuple[Millis, Millis]],
-    job_ids: Iterable[str],
-    parent_ids: Iterable[str],
-) -> set[str]:
-    """Return the executions that wait for changed periods, belong to jobs, or wait for parents."""
-    found = _find(conn, _OF_JOBS, job_ids) | _find(conn, _OF_PARENTS, parent_ids)
-    for part in sorted_chunks(changed):
-        firsts, lasts = zip(*(changed[parent_id] for parent_id in part), strict=True)
-        rows = conn.execute(_WOKEN, {"ids": part, "first": min(firsts), "last": max(lasts)})
-        for run_id, parent_id, period in rows:
-            first, last = changed[parent_id]
-            if period is None or first <= period <= last:
-                found.add(run_id)
-    return found
+def take_first_waits(conn: Connection, runs: Mapping[str, str], limit: int) -> dict[str, str]:
+    """Return the first runs that have ``limit`` parents in all. ``runs`` maps ids to jobs' ids."""
+    if len(runs) * MAX_PARENTS <= limit:
+        return dict(runs)
+    first = list(islice(runs.items(), limit))
+    counts: dict[str, int] = dict(
+        conn.execute(_PARENT_COUNTS, {"ids": [job_id for _, job_id in first]}).all()
+    )
+    return dict(next(divide_by_cost(first, lambda run: counts.get(run[1], 1), limit), ()))
 
 
-def _find(conn: Connection, query: Any, ids: Iterable[str], **others: object) -> set[str]:
+def _find(conn: Connection, query: Any, ids: Iterable[str]) -> set[str]:
     parts = sorted_chunks(ids)
-    return {one for part in parts for one in conn.scalars(query, {"ids": part, **others})}
+    return {one for part in parts for one in conn.scalars(query, {"ids": part})}
 
 
 class WaitResolver:
@@ -175,8 +172,13 @@ class WaitResolver:
 
     def postpone(self, ids: Collection[str]) -> None:
         """Leave executions to the next ``check_dependencies``."""
-        for part in sorted_chunks(ids):
-            self._conn.execute(_POSTPONE, {"ids": part, "at": self._now + 1})
+        make_due(self._conn, ids, self._now + 1)
+        self._changes.more |= bool(ids)
+
+    def postpone_new(self, runs: Iterable[Execution]) -> None:
+        """Like ``postpone`` for new runs. They are due at once, so no later run overtakes them."""
+        if rows := [row for run in runs for row in _wait_rows(run, (), self._now, ())]:
+            self._conn.execute(parent_waits.insert(), rows)
             self._changes.more = True
 
     def _decide(

@@ -1,6 +1,9 @@
 """The SQL implementation of ``DependencyStore``, and the last step of related transactions."""
 
-from collections.abc import Sequence
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from functools import partial
+from itertools import count
 
 from sqlalchemy import Connection
 from typing_extensions import override
@@ -9,7 +12,7 @@ from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_
 from tocsin.domain.dependencies.reports import audit_report
 from tocsin.domain.dependencies.waits import run_after
 from tocsin.domain.errors import Conflict
-from tocsin.domain.executions.model import Reason, State, close_execution
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
@@ -17,7 +20,12 @@ from tocsin.domain.periods.repeats import find_covering_run
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore, FollowerCursor
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import read_transaction
-from tocsin.store.sql.common.transaction import DependencyWork, Transaction
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.text_parts import FORMAT
+from tocsin.store.sql.common.transaction import DependencyWork, NewLinks, Transaction
+from tocsin.store.sql.dependencies import wakeups
+from tocsin.store.sql.dependencies.cycles import begin_search, reject_cycle
+from tocsin.store.sql.dependencies.edited_parents import continue_edits, load_unfinished_edits
 from tocsin.store.sql.dependencies.followers import (
     MAX_FOLLOW_COST,
     list_follower_rows,
@@ -34,9 +42,9 @@ from tocsin.store.sql.dependencies.parent_links import (
 from tocsin.store.sql.dependencies.parent_results import load_earlier_results, save_results
 from tocsin.store.sql.dependencies.parent_waits import (
     WaitResolver,
-    find_affected_waits,
-    find_due_waits_of_jobs,
     list_due_waits,
+    list_due_waits_of_jobs,
+    take_first_waits,
 )
 from tocsin.store.sql.dependencies.work import (
     has_children,
@@ -48,9 +56,11 @@ from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.views import load_job_views
+from tocsin.store.sql.nodes.formats import has_node_before
 from tocsin.store.sql.periods.reader import read_periods_in
 
-WAITS_PER_TRANSACTION = 500
+WAITS_PER_TRANSACTION = 200
+"""The waiting runs that one step decides about, each counted once for each of its parents."""
 
 EDITS_PER_TRANSACTION = 100
 """Children that follow an edit in its own transaction; fewer if they or their parents are large."""
@@ -103,17 +113,34 @@ class SqlDependencies(SqlJobs, DependencyStore):
 
     @override
     async def check_dependencies(self, *, now: Millis) -> bool:
-        def check(tx: Transaction) -> DependencyWork | None:
-            due = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
-            stale = list_stale_children(tx.conn, STALE_PER_TRANSACTION)
+        has_edits, (woken, finished) = await self._db.read(
+            lambda conn: (bool(load_unfinished_edits(conn)), wakeups.find_marked_waits(conn, now))
+        )
+        for part in sorted_chunks(woken, wakeups.WOKEN_PER_TRANSACTION):
+            await self._db.write(partial(wakeups.wake_marked_waits, ids=part, now=now), "engine")
+        if finished:
+            await self._db.write(partial(wakeups.remove_marks, keys=finished), "engine")
+        has_edits = has_edits and await self._db.write(continue_edits, "engine")
+
+        def check(tx: Transaction) -> tuple[DependencyWork | None, bool]:
+            rows = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
+            due = take_first_waits(tx.conn, dict(rows), WAITS_PER_TRANSACTION)
+            # Children that follow can add marks, and each reader of links loads them all.
+            stale = () if has_edits else list_stale_children(tx.conn, STALE_PER_TRANSACTION)
             if due or stale:
                 work = tx.dependency_work(now)
                 work.due += due
                 work.stale += stale
-            return tx.dependencies
+            return tx.dependencies, len(rows) == WAITS_PER_TRANSACTION or due != dict(rows)
 
-        done = await self._write(check, "engine")
-        return done is not None and (len(done.due) == WAITS_PER_TRANSACTION or done.has_advanced)
+        done, has_due = await self._write(check, "engine")
+        return has_due or has_edits or bool(woken or finished or (done and done.has_advanced))
+
+    async def _search_for_cycle(self, links: NewLinks) -> str:
+        """Do a ``LongSearch``, and return its token."""
+        token = await self._db.write(partial(begin_search, namespace=links.namespace))
+        await self._db.read(partial(reject_cycle, links=links))
+        return token
 
     def _finish_dependency_work(self, tx: Transaction, work: DependencyWork) -> DependencyChanges:
         """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
@@ -124,31 +151,44 @@ class SqlDependencies(SqlJobs, DependencyStore):
         tried = self._follow_edits(tx, links, work, changes)
         followed = {job_id for job_id, agrees in tried.items() if agrees}
         _start_followers(tx, links, work)
+        new = _take_new_runs(conn, work.new_runs)
         # By default a run waits until the next one, whose success must not precede its end.
-        due = {*work.due, *find_due_waits_of_jobs(conn, (one.job_id for one in work.new_runs), now)}
+        earlier = list_due_waits_of_jobs(conn, set(new.values()), now, WAITS_PER_TRANSACTION)
+        due = {*work.due, *take_first_waits(conn, dict(earlier), WAITS_PER_TRANSACTION)}
         if due:
             waits.conclude(due)
 
         lock_dependencies(conn)
         if work.children:
-            work.results += load_earlier_results(conn, links.save(work.children.values(), now))
+            linked = links.save(work.children.values(), now, tx.searched)
+            work.results += load_earlier_results(conn, linked)
         for parent_id, name in work.deleted.items():
             if has_children(conn, parent_id):
                 raise used_parent_error(name)
         for before in work.edited.values():
             changes.more |= links.mark_edited(before, followed, now)
+        for monitor, due_at in work.postponed:
+            links.mark_postponed(monitor, due_at, now)
         if tried:
             marks = links.mark_followed(followed) + links.put_back(tried, now)
             work.has_advanced = bool(marks or changes.jobs)
         save_results(conn, work.results, work.reopened, now)
         for result in work.results:
             work.mark_changed(result.parent_id, result.period, result.period)
-        needed = due.union(one.id for one in work.new_runs)
         children, parents = ([*ids, *work.with_new_days] for ids in (work.children, work.edited))
-        woken = sorted(find_affected_waits(conn, work.changed, children, parents) - needed)
-        if needed or woken:
-            waits.update([*needed, *woken[:WAITS_PER_TRANSACTION]])
-            waits.postpone(woken[WAITS_PER_TRANSACTION:])
+        affected = wakeups.find_affected_waits(
+            conn, wakeups.Wakeup(work.changed, children, parents)
+        )
+        changes.more |= links.writer.has_left_mark or not affected.is_complete
+        woken = {
+            run_id: job_id for run_id, job_id in sorted(affected.runs.items()) if run_id not in due
+        }
+        if chosen := {*due, *new, *take_first_waits(conn, woken, WAITS_PER_TRANSACTION)}:
+            waits.update(chosen)
+            waits.postpone(woken.keys() - chosen)
+            waits.postpone_new(
+                {run.id: run for run in work.new_runs if run.id not in chosen}.values()
+            )
         return changes
 
     def _follow_edits(
@@ -204,6 +244,18 @@ class SqlDependencies(SqlJobs, DependencyStore):
             changes.jobs.append(change)
             changes.executions += ended
         return ended is not None
+
+
+def _take_new_runs(conn: Connection, runs: Sequence[Execution]) -> dict[str, str]:
+    """Apply ``take_first_waits`` with the namespaces in turn, each with its oldest run first."""
+    turns: dict[str, Iterator[int]] = defaultdict(count)
+    ordered = sorted(
+        sorted(runs, key=lambda run: run.id), key=lambda run: next(turns[run.namespace])
+    )
+    every = {run.id: run.job_id for run in ordered}
+    first = take_first_waits(conn, every, WAITS_PER_TRANSACTION)
+    # An older node would take a run that has yet to be checked for overdue.
+    return every if first != every and has_node_before(conn, FORMAT) else first
 
 
 def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) -> None:

@@ -24,6 +24,7 @@ from tocsin.store.sql.backfills.tables import RUNNING, backfills
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_waits
+from tocsin.store.sql.dependencies.work import HAS_UNFINISHED_WORK
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.jobs.batch_lock import HAS_UNFINISHED_BATCH
 from tocsin.store.sql.jobs.tables import TIMED_PAUSE, jobs
@@ -64,6 +65,7 @@ _ALL = NEXT_ALARM.add_columns(
     _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
     exists().where(documents.c.kind == DocumentKind.SOURCE.value).label("sources"),
     HAS_UNFINISHED_BATCH.label("batches"),
+    HAS_UNFINISHED_WORK.label("marks"),
 )
 
 
@@ -88,7 +90,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         outbox_at=outbox_at,
         sweep_at=None if found.sweep is None else int(found.sweep),
         deferred_at=found.deferred,
-        dependencies_at=found.wait if found.stale is None else now,
+        dependencies_at=now if found.marks or found.stale is not None else found.wait,
         resume_at=found.resume,
         backfill_at=found.backfill,
         lease_end_at=lease_end_at,
