@@ -37,7 +37,8 @@ def build() -> bool:
     """Build the pages; returns whether there was anything to do."""
     if is_built():
         return False
-    npm("run", "build")
+    print("building the web UI", flush=True)
+    npm("run", "--silent", "build", "--", "--logLevel", "warn")
     STAMP.write_text(fingerprint())
     return True
 
