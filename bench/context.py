@@ -171,6 +171,12 @@ class Bench:
                 receiver.close()
 
     @contextlib.contextmanager
+    def fast_receiver(self) -> Iterator[Nginx]:
+        """nginx with an empty log, for rates that our own receiver would limit."""
+        with self.directory() as directory, contextlib.closing(Nginx(directory)) as receiver:
+            yield receiver
+
+    @contextlib.contextmanager
     def slow_receiver(self, *, host: str = "127.0.0.1") -> Iterator[Receiver]:
         """A receiver with an empty log that can take its time; nginx answers at once, always."""
         with self.directory() as directory:

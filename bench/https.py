@@ -14,7 +14,6 @@ from tests.support.process import now_ms, wait_until
 from bench import hosts
 from bench.context import Bench
 from bench.hosts import Hosts, Request
-from bench.nginx import Nginx
 from bench.nodes import sleep_until
 from bench.peers.own import Tocsin, TocsinPostgres
 from bench.peers.peer import Peer, Running, Setup
@@ -92,8 +91,7 @@ def measure(
     expected = {job for job in range(jobs) if job % workload.hosts not in hanging}
     with contextlib.ExitStack() as stack:
         home = stack.enter_context(bench.directory())
-        receiver = stack.enter_context(bench.receiver())
-        assert isinstance(receiver, Nginx)
+        receiver = stack.enter_context(bench.fast_receiver())
         crowd = stack.enter_context(hosts.serve(home / "crowd", answering, hanging))
         # A server of their own: their lateness must be the scheduler's, not that of a busy nginx.
         lone_hosts = range(HOSTS, HOSTS + LONE * workload.lone)

@@ -48,9 +48,7 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
 
 def _hold(bench: Bench, rate: int, seconds: int, *, postgres: bool) -> sustained.Trial:
     env = {"TOCSIN_RETENTION": f"{max(60, 2 * seconds // PARTS)}s"}
-    with bench.receiver() as receiver, bench.cluster(postgres=postgres, env=env) as cluster:
-        if not isinstance(receiver, Nginx):
-            raise RuntimeError("nginx is not installed: make bench-tools")  # noqa: TRY004
+    with bench.fast_receiver() as receiver, bench.cluster(postgres=postgres, env=env) as cluster:
         load = Steady(rate=rate, start=0, seconds=sustained.WARM_UP + seconds)
         load = replace(load, start=now_ms() + 5_000 + load.recurring_jobs // 2)
         features.create_jobs(cluster, receiver, features.MIXED, load)

@@ -189,9 +189,7 @@ class _Trials:
         bench = self._bench
         with contextlib.ExitStack() as stack:
             home = stack.enter_context(bench.directory())
-            receiver = stack.enter_context(bench.receiver())
-            if not isinstance(receiver, Nginx):
-                raise PeerError("nginx is not installed: make bench-tools")
+            receiver = stack.enter_context(bench.fast_receiver())
             served: Nginx | Hosts = receiver
             origins, network = [], None
             if self._https:

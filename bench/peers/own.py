@@ -2,6 +2,7 @@
 
 import contextlib
 import importlib.metadata
+import random
 import shutil
 import sqlite3
 import subprocess
@@ -30,15 +31,21 @@ WHENEVER = 2**53
 
 
 def recurring_jobs(steady: Steady, origins: Sequence[str]) -> Iterator[list[dict[str, Any]]]:
-    """The jobs that make a steady load, in batches."""
-    for first in range(0, steady.recurring_jobs, BATCH):
+    """The jobs that make a steady load, in batches.
+
+    They fire in another order than that of their ids. Otherwise successive fires would share index
+    pages, which jobs with a long history do not.
+    """
+    numbers = list(range(steady.recurring_jobs))
+    random.Random(0).shuffle(numbers)
+    for first in range(0, len(numbers), BATCH):
         yield [
             {
                 "name": f"steady-{number}",
                 "schedule": {"every": f"{steady.period}s", "anchor": rfc3339(steady.due(number))},
                 "target": target(origins[number % len(origins)], number),
             }
-            for number in range(first, min(first + BATCH, steady.recurring_jobs))
+            for number in numbers[first : first + BATCH]
         ]
 
 

@@ -42,8 +42,7 @@ def _running(
     peer: Peer, bench: Bench, options: Mapping[str, Any], *, per_second_jobs: int = 0
 ) -> Iterator[tuple[Running, Nginx]]:
     """A peer with an empty store, and an empty receiver."""
-    with bench.directory() as home, bench.receiver() as receiver:
-        assert isinstance(receiver, Nginx)
+    with bench.directory() as home, bench.fast_receiver() as receiver:
         if "server" in vars(bench):
             # What others have written is not this one's to bring to the disk.
             bench.server.execute("CHECKPOINT")
