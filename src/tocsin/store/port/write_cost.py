@@ -10,6 +10,9 @@ T = TypeVar("T")
 MAX_WRITE_COST = 2_000
 """The ``write_cost`` of one transaction: about 50 ms."""
 
+MIN_BULK_COST = MAX_WRITE_COST // 4
+"""From this cost on, a transaction takes turns with the other large ones."""
+
 JOBS_PER_READ = 200
 BYTES_PER_READ = 1_048_576
 """The stored jobs that the node decodes at once. They can then take 20 times that memory."""

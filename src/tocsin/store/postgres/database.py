@@ -219,8 +219,9 @@ class PostgresDatabase:
         migrations.require_current_schema(conn, self.name)
 
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
-        """Run a write transaction; each ``kind`` of write has its own threads."""
-        return await self._run(kind, lambda: self._write_with_retries(work, kind == "urgent"))
+        """Run a write transaction; each ``kind`` of write but ``bulk`` has its own threads."""
+        pool = "user" if kind == "bulk" else kind
+        return await self._run(pool, lambda: self._write_with_retries(work, kind == "urgent"))
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""

@@ -94,7 +94,7 @@ class SqlLargeWrites(StoreBase):
 
     async def _insert_section(self, namespace: str, known: StagedBatch | None) -> bool:
         async with self._finishing:
-            return await self._write(lambda tx: insert_next_section(tx, namespace, known))
+            return await self._write(lambda tx: insert_next_section(tx, namespace, known), "bulk")
 
     @asynccontextmanager
     async def _staged_text(
@@ -104,7 +104,10 @@ class SqlLargeWrites(StoreBase):
         try:
             for number, parts in enumerate(sections):
                 await self._db.write(
-                    partial(text_parts.write_section, key=key, section=number, parts=parts, now=now)
+                    partial(
+                        text_parts.write_section, key=key, section=number, parts=parts, now=now
+                    ),
+                    "bulk",
                 )
             yield
         except Exception:
@@ -121,7 +124,7 @@ class SqlLargeWrites(StoreBase):
             return True
 
         with suppress(StoreError):  # `finish_large_writes` deletes the rest.
-            while await self._write(delete_section):
+            while await self._write(delete_section, "bulk"):
                 pass
 
 

@@ -11,7 +11,7 @@ import sqlite3
 import sys
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import ExitStack, contextmanager, nullcontext, suppress
 from pathlib import Path
 
 if sys.platform != "win32":
@@ -19,6 +19,9 @@ if sys.platform != "win32":
 
 CHECKPOINT_PAGES = 4_000
 """WAL pages (4 KiB) per checkpoint; the default of 1,000 recopies hot pages too often."""
+
+EARLY_CHECKPOINT_PAGES = 700
+"""The same after a bulk write. Its pages all differ, and 4,000 would hold the writer for 100 ms."""
 
 CHECKPOINT_INTERVAL = 0.1
 """Minimum seconds between a process's checkpoint attempts, to keep overhead low."""
@@ -54,25 +57,28 @@ class CheckpointLock:
         self._next = 0.0
 
     @contextmanager
-    def allow_checkpoint(self, driver: sqlite3.Connection) -> Iterator[None]:
+    def allow_checkpoint(
+        self, driver: sqlite3.Connection, *, early: bool = False
+    ) -> Iterator[None]:
         """Allow a commit inside the ``with`` block to run a WAL checkpoint, if one is due.
 
         Skipped if another process holds the lock. Begin the transaction first, so the WAL exists.
         """
-        if not SERIALIZE_CHECKPOINTS or time.monotonic() < self._next:
+        if not early and (not SERIALIZE_CHECKPOINTS or time.monotonic() < self._next):
             yield
             return
-        with self._lock() as acquired:
+        with self._lock() if SERIALIZE_CHECKPOINTS else nullcontext(enter_result=True) as acquired:
             if not acquired:
                 yield
                 return
-            driver.execute(f"PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}")
+            pages = EARLY_CHECKPOINT_PAGES if early else CHECKPOINT_PAGES
+            driver.execute(f"PRAGMA wal_autocheckpoint = {pages}")
             try:
                 yield
             finally:
                 self._next = time.monotonic() + CHECKPOINT_INTERVAL
                 with suppress(sqlite3.Error):
-                    driver.execute("PRAGMA wal_autocheckpoint = 0")
+                    driver.execute(f"PRAGMA wal_autocheckpoint = {autocheckpoint_pages()}")
 
     @contextmanager
     def hold(self) -> Iterator[None]:

@@ -1,5 +1,6 @@
 """The SQLite implementation of ``Store``."""
 
+import asyncio
 import time
 from collections.abc import Callable
 from functools import partial
@@ -48,6 +49,7 @@ class _SqliteDatabase:
     def __init__(self, path: str, runner: BlockingRunner) -> None:
         self._connections = ConnectionPool(path)
         self._runner = runner
+        self._bulk_turn = asyncio.Lock()
 
     async def open(self) -> None:
         """Prepare to open connections."""
@@ -68,6 +70,10 @@ class _SqliteDatabase:
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction. Queued writes are short, so the engine needs no priority."""
         write = partial(self._connections.write, work, requested_at=time.monotonic())
+        if kind == "bulk":
+            # The queue stays first in, first out, so neither small nor bulk writes can starve.
+            async with self._bulk_turn:
+                return await self._runner.write(partial(write, is_bulk=True))
         return await self._runner.write(write, first=kind in {"urgent", "lease"})
 
     async def read(self, work: Callable[[Connection], T]) -> T:

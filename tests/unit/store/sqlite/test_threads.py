@@ -12,6 +12,7 @@ from tests.support.build import MINUTE, NO_LIMITS, NOW, claim_request, every, jo
 from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.store.port import ClaimResult
+from tocsin.store.sql.common.base import WriteKind
 from tocsin.store.sqlite import InlineRunner, SqliteStore, ThreadRunner, migrate
 
 
@@ -84,6 +85,23 @@ async def test_exact_claims_and_renewals_precede_queued_writes(
     gate.go_on.set()
     await asyncio.gather(claiming, *waiting)
     assert order == ["exact", "renewal", "user", "ahead"]
+
+
+async def test_a_small_write_waits_for_one_bulk_write_and_a_bulk_write_for_earlier_ones(
+    store: SqliteStore,
+) -> None:
+    claiming, gate = await claiming_at_a_gate(store)
+    order: list[str] = []
+    kinds: list[WriteKind] = ["user", "bulk", "bulk", "bulk", "user", "engine"]
+
+    async def write(kind: WriteKind) -> None:
+        await store._db.write(lambda _: order.append(kind), kind)
+
+    waiting = [asyncio.create_task(write(kind)) for kind in kinds]
+    await asyncio.sleep(0)
+    gate.go_on.set()
+    await asyncio.gather(claiming, *waiting)
+    assert order == ["user", "bulk", "user", "engine", "bulk", "bulk"]
 
 
 async def test_an_abandoned_write_blocks_no_other(

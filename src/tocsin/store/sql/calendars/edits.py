@@ -85,7 +85,8 @@ class SqlCalendarEdits(SqlLargeWrites):
         mark, parts = await self._db.read(find)
         for part in parts:
             await self._write(
-                partial(update_users, namespace=namespace, name=name, users=part, now=now())
+                partial(update_users, namespace=namespace, name=name, users=part, now=now()),
+                "bulk",
             )
         if mark is not None:
             await self._db.write(

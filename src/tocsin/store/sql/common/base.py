@@ -20,11 +20,12 @@ P = ParamSpec("P")
 S = TypeVar("S", bound="StoreBase")
 
 
-WriteKind: TypeAlias = Literal["user", "engine", "urgent", "lease"]
+WriteKind: TypeAlias = Literal["bulk", "user", "engine", "urgent", "lease"]
 """Decides which queue a write waits in.
 
 Writes of the scheduling ``engine`` must not wait long behind ``user`` writes. Short ``urgent``
-writes and ``lease`` renewals go ahead of all queued writes.
+writes and ``lease`` renewals go ahead of all queued writes. A ``bulk`` write is a user's write
+of megabytes, or a step of one; on SQLite, other writes wait for at most one of those.
 """
 
 

@@ -16,6 +16,7 @@ from tocsin.domain.errors import Conflict, InvalidInput, StoreError
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.sizes import decoded_size
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import (
     CreateOutcome,
@@ -33,6 +34,7 @@ from tocsin.store.port import (
     StorageLimits,
 )
 from tocsin.store.port.jobs import Rebase, name_taken_problem
+from tocsin.store.port.write_cost import MIN_BULK_COST, write_cost
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts.job_deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.alerts.signals import (
@@ -48,7 +50,7 @@ from tocsin.store.sql.claims.clock_rewind import (
     find_future_rows,
     reset_future_timestamps,
 )
-from tocsin.store.sql.common.base import read_method, read_transaction, write_transaction
+from tocsin.store.sql.common.base import WriteKind, read_method, read_transaction, write_transaction
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.idempotency_keys import (
     find_duplicate_request,
@@ -85,7 +87,6 @@ from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.names import HAS_NAME, IN_NAMESPACE
-from tocsin.store.sql.jobs.outlines import decoded_size
 from tocsin.store.sql.jobs.staged_batches import OlderNodeStarted
 from tocsin.store.sql.jobs.streaming import find_outlines
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
@@ -156,15 +157,16 @@ class SqlJobs(SqlLargeWrites, JobStore):
             write_audit(conn, self._statements, audit)
             return None
 
+        kind: WriteKind = "bulk" if sum(map(write_cost, jobs)) >= MIN_BULK_COST else "user"
         try:
             staged = await self._plan_stages(jobs)
             taken = await (
-                self._try_write(work)
+                self._try_write(work, kind)
                 if staged is None
                 else self._create_in_stages(staged, limits, request, audit)
             )
         except OlderNodeStarted:
-            taken = await self._try_write(work)
+            taken = await self._try_write(work, kind)
         if taken is None:
             self._cache.put(_jobs_due_soon(jobs))
         return taken
