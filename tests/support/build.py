@@ -211,6 +211,7 @@ def claim_request(
     yielding: frozenset[str] = frozenset(),
     scope: ClaimScope | None = None,
     held_bytes: dict[str, int] | None = None,
+    resting: frozenset[str] = frozenset(),
 ) -> ClaimRequest:
     """A claim by a node with plenty of room, one second ahead."""
     return ClaimRequest(
@@ -225,6 +226,7 @@ def claim_request(
         yielding=yielding,
         scope=scope,
         held_bytes=held_bytes or {},
+        resting=resting,
     )
 
 

@@ -105,6 +105,7 @@ class Claimer:
             yielding=self.dispatcher.yielding,
             scope=scope,
             held_bytes=self.dispatcher.capacity.definitions.by_namespace(self.clock.monotonic()),
+            resting=self.dispatcher.capacity.definitions.find_resting(self.clock.monotonic()),
         )
         with self._track_ownership_change(ahead + exact):
             if turns is not None and (turn := turns.next_turn(request)) is not None:

@@ -9,6 +9,10 @@ from tocsin.store.port import ClaimResult
 MIN_HOLD = 1.0
 """Seconds for which a copy counts at least, so that the limits also bound the decoding."""
 
+SLOW_SIZE = 1 << 20
+SLOW_BYTES_PER_SECOND = 16 << 20
+"""Decoding such a definition stops all threads for up to 20 ms, so a rest follows each."""
+
 
 class _Copy(NamedTuple):
     namespace: str
@@ -23,18 +27,27 @@ class HeldDefinitions:
     def __init__(self, buffered: ClaimBuffer) -> None:
         self._buffered = buffered
         self._copies: list[_Copy] = []
+        self._rests: dict[str, float] = {}
+        """The monotonic time at which each namespace's rest ends."""
 
     def add(self, claimed: ClaimResult, now: float) -> None:
-        """Count the large definitions of claims that were buffered at a monotonic time."""
-        if not (sizes := claimed.large_definitions):
+        """Count the large definitions that a claim has decoded, also for skipped or queued runs."""
+        if not claimed.large_definitions:
             return
         by_job = defaultdict(list)
         for claim in claimed.claims:
-            if claim.job.id in sizes:
-                by_job[claim.job.namespace, claim.job.id].append(claim.execution.id)
-        self._copies += [
-            _Copy(namespace, sizes[job_id], now, ids) for (namespace, job_id), ids in by_job.items()
-        ]
+            by_job[claim.job.id].append(claim.execution.id)
+        for job_id, (namespace, size) in claimed.large_definitions.items():
+            self._copies.append(_Copy(namespace, size, now, by_job[job_id]))
+            if size >= SLOW_SIZE:
+                # After the others' rests, so that all namespaces share the rate.
+                start = max([now, *self._rests.values()])
+                self._rests[namespace] = start + size / SLOW_BYTES_PER_SECOND
+
+    def find_resting(self, now: float) -> frozenset[str]:
+        """Return the namespaces that must not have a large definition decoded now."""
+        self._rests = {namespace: end for namespace, end in self._rests.items() if end > now}
+        return frozenset(self._rests)
 
     def by_namespace(self, now: float) -> Counter[str]:
         """Return the bytes that each namespace holds."""

@@ -116,6 +116,36 @@ async def test_a_definition_is_held_until_its_claim_leaves_and_for_a_second(stor
     assert not held.by_namespace(61)
 
 
+async def test_a_definition_counts_although_its_run_only_joins_a_queue(store):
+    await put_pool(store, concurrency=0)
+    await add_due(store, large("large", pool="db"))
+    claimed, held = await claim(store), HeldDefinitions(ClaimBuffer(many_of_job=10))
+    held.add(claimed, 0)
+    assert not claimed.claims
+    assert held.by_namespace(0.5)["default"] > 64 * len(BODY)
+
+
+async def test_full_namespaces_leave_room_for_one_that_holds_little(store):
+    await add_due(store, large("own", NOW - 1), large("other", namespace="quiet"))
+    held = dict.fromkeys("abc", 32 << 20) | {"default": 2 << 20}
+    assert await started(store, held_bytes=held) == ["other"]
+
+
+async def test_namespaces_rest_in_turn_after_the_largest_definitions(store):
+    jobs = [
+        large(name, NOW - 9 + at, namespace=name[0]) for at, name in enumerate(["a1", "b1", "a2"])
+    ]
+    await add_due(store, *jobs, large("medium", body=[[]] * 300, namespace="c"))
+    held = HeldDefinitions(ClaimBuffer(many_of_job=10))
+    for name in ("a1", "b1", "medium"):
+        claimed = await claim(store, resting=held.find_resting(0))
+        assert [each.job.name for each in claimed.claims] == [name]
+        held.add(claimed, 0)
+    assert claimed.wake_at < NOW + SECOND
+    assert [held.find_resting(now) for now in (0.1, 0.2, 0.3)] == [{"a", "b"}, {"b"}, set()]
+    assert await started(store) == ["a2"]
+
+
 async def test_the_forecast_results_and_alerts_decode_no_large_definition(store, decoded):
     await add_due(store, large("large"))
     decoded.clear()

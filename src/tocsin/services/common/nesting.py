@@ -1,5 +1,6 @@
 """Limits on the nesting of JSON values, which recursive code and the encoder need."""
 
+from itertools import chain, compress, repeat
 from typing import Any, Final
 
 from tocsin.domain.errors import InvalidInput
@@ -18,12 +19,14 @@ def nesting_depth(value: object, limit: int) -> int:
     """Return the nesting depth of a JSON value; counting stops once it exceeds ``limit``."""
     depth = 0
     level: list[Any] = [value]
-    while depth <= limit and (level := [item for item in level if isinstance(item, (dict, list))]):
+    while depth <= limit:
+        # Without a Python loop, because a body can have 85,000 members and this is on the node.
+        lists, dicts = (
+            list(compress(level, map(isinstance, level, repeat(kind)))) for kind in (list, dict)
+        )
+        if not lists and not dicts:
+            break
         depth += 1
-        level = [
-            member
-            for item in level
-            if item
-            for member in (item.values() if isinstance(item, dict) else item)
-        ]
+        members = chain(filter(None, lists), map(dict.values, dicts))
+        level = list(chain.from_iterable(members))
     return depth

@@ -84,6 +84,8 @@ class ClaimRequest:
     scope: ClaimScope | None = None
     held_bytes: Mapping[str, int] = field(default_factory=dict)
     """The ``large_definitions`` that the node's claims still hold, by namespace."""
+    resting: frozenset[str] = frozenset()
+    """Namespaces whose large definitions must wait, because one has just taken long to decode."""
 
     @property
     def is_urgent(self) -> bool:
@@ -131,8 +133,8 @@ class ClaimResult:
 
     Queued executions and the queues of pools are excluded, as a scope has no bound for them.
     """
-    large_definitions: Mapping[str, int] = field(default_factory=dict)
-    """The memory in bytes of the definitions that were decoded for this result only, by job id."""
+    large_definitions: Mapping[str, tuple[str, int]] = field(default_factory=dict)
+    """The namespace and bytes of each definition that was decoded for this result, by job id."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

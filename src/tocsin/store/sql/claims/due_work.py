@@ -82,7 +82,7 @@ class ClaimTransaction:
         self._left = {False: request.ahead_limit, True: request.exact_limit}
         self._kinds = [exact for exact, limit in self._left.items() if limit > 0]
         self._jobs: dict[str, Job] = {}
-        self._budget = DefinitionBudget(tx.conn, tx.statements, tx.cache, request.held_bytes)
+        self._budget = DefinitionBudget(tx.conn, tx.statements, tx.cache, request)
         self._retry_at: Millis | None = None
         self._lost_jobs: set[str] = set()
         self._live: dict[str, LiveCounts] = {}
