@@ -16,6 +16,7 @@ from tocsin.domain.calls.placeholders import PARAM, SECRET, Template
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
+from tocsin.domain.jobs.sizes import decoded_size
 from tocsin.domain.targets.http import BodyKind, HttpTarget, TargetAuth
 
 # Enum aliases for speed; see domain/value.py.
@@ -98,11 +99,9 @@ class CompiledTarget:
         """The approximate size in bytes."""
         target = self.target
         body = self._body if isinstance(self._body, bytes) else str(target.body)
-        size = len(target.url) + sum(len(n) + len(v) for n, v in target.headers) + len(body)
-        if isinstance(body, bytes) and target.body_kind is _JSON:
-            # The target keeps the decoded body too.
-            size += 64 * (body.count(b"[") + body.count(b"{"))
-        return size
+        # The target keeps the decoded body too.
+        size = decoded_size(body) if target.body_kind is _JSON else len(body)
+        return size + len(target.url) + sum(len(name) + len(text) for name, text in target.headers)
 
     def url(self, values: Mapping[str, str]) -> str:
         """Return the target URL with its placeholders filled in and percent-encoded."""

@@ -27,11 +27,10 @@ from tocsin.store.sql.alerts.tables import (
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import min_id_at_time
-from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_attempts
-from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.monitors.rows import SUBJECT
@@ -98,11 +97,11 @@ def load_recent_executions(conn: Connection, job_id: str) -> list[Execution]:
 
 
 def load_activities(
-    conn: Connection, statements: Statements, cache: JobCache, ids: Sequence[str], now: Millis
+    conn: Connection, cache: JobCache, ids: Sequence[str], now: Millis
 ) -> list[JobActivity]:
     """Load the activity of a batch of jobs, except those whose rule takes too long to find now."""
     batch = {"ids": ids}
-    definitions = load_job_outlines(conn, statements, cache, ids)
+    definitions = load_outlines(conn, cache, ids)
     deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
     next_fires = {row.job_id: row for row in conn.execute(_TIMERS, batch)}
     failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}

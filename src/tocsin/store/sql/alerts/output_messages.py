@@ -21,12 +21,11 @@ from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_
 from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import output_messages
-from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.monitors.rows import StructCodec
 
 _OUTPUT = StructCodec(RunOutput)
@@ -51,7 +50,7 @@ def queue_output_messages(tx: Transaction, ended: Sequence[Execution]) -> None:
     conn = tx.conn
     by_channel: dict[tuple[str, str], list[RunOutput]] = defaultdict(list)
     now = 0
-    for execution, job in _find_notifying(conn, tx.statements, tx.cache, ended):
+    for execution, job in _find_notifying(conn, tx.cache, ended):
         target, output = job.spec.target, ""
         if target.deferral is not None:
             output = read_output_end(conn, execution.id, execution.attempts[-1].number, None)
@@ -72,7 +71,7 @@ def queue_output_messages(tx: Transaction, ended: Sequence[Execution]) -> None:
 
 
 def _find_notifying(
-    conn: Connection, statements: Statements, cache: JobCache, ended: Sequence[Execution]
+    conn: Connection, cache: JobCache, ended: Sequence[Execution]
 ) -> Iterator[tuple[Execution, Job]]:
     """Yield the executions whose job has ``notify_output``. This runs for every result."""
     candidates, peek = [], cache.peek
@@ -81,7 +80,7 @@ def _find_notifying(
         if job is None or job.version < one.job_version or job.spec.notify_output:
             candidates.append(one)
     finished = [one for one in candidates if one.attempts and one.finished_at is not None]
-    jobs = load_job_outlines(conn, statements, cache, (one.job_id for one in finished))
+    jobs = load_outlines(conn, cache, (one.job_id for one in finished))
     for one in finished:
         if (job := jobs.get(one.job_id)) is not None and job.spec.notify_output:
             yield one, job

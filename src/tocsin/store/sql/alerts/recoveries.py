@@ -30,12 +30,11 @@ from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
-from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
 from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.monitors.rows import SUBJECT
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -95,7 +94,7 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     custom = {run.job_id for run in results if run.is_custom and run.state is State.SUCCEEDED}
     if not custom:
         return results
-    conn, jobs = tx.conn, load_job_outlines(tx.conn, tx.statements, tx.cache, custom)
+    conn, jobs = tx.conn, load_outlines(tx.conn, tx.cache, custom)
     scheduled = {job.id for job in jobs.values() if not job.spec.schedule.is_on_demand}
     troubled = {run.job_id for run in results if run.state is State.FAILED and not run.is_custom}
     now = max(run.finished_at or 0 for run in results)
@@ -146,7 +145,7 @@ def load_failed_periods(tx: Transaction, results: Sequence[Execution]) -> dict[s
 
 
 def _load_job(tx: Transaction, job_id: str) -> Job | None:
-    return load_job_outlines(tx.conn, tx.statements, tx.cache, [job_id]).get(job_id)
+    return load_outlines(tx.conn, tx.cache, [job_id]).get(job_id)
 
 
 def _load_failures(
@@ -193,7 +192,7 @@ def settle_lost_periods(
 
 
 def find_still_overdue(
-    conn: Connection, statements: Statements, ids: Collection[str], now: Millis, *, any_job: bool
+    conn: Connection, ids: Collection[str], now: Millis, *, any_job: bool
 ) -> set[str]:
     """Return the jobs that a success does not recover, and have the sweep follow them up.
 
@@ -204,7 +203,7 @@ def find_still_overdue(
         parameters = {"ids": part, "now": now, "long_ago": now - START_WITHIN}
         busy = part if any_job else conn.scalars(_WITH_OTHER_WORK, parameters).all()
         if busy:
-            activities = load_activities(conn, statements, JobCache(len(busy)), busy, now)
+            activities = load_activities(conn, JobCache(len(busy)), busy, now)
             recovered = {job.job_id for job in activities if not prevents_recovery(job, now)}
             found.update(job_id for job_id in busy if job_id not in recovered)
     request_checks(conn, found, now)
@@ -230,7 +229,7 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
                 signal = recovery_signal(removed[subject.execution_id])
                 signals[subject.id] = replace(signal, sign=SignalKind.SET_ASIDE)
     now = max(one.finished_at or 0 for one in runs)
-    overdue = find_still_overdue(tx.conn, tx.statements, signals, now, any_job=False)
+    overdue = find_still_overdue(tx.conn, signals, now, any_job=False)
     add_signals(tx, [signals[key] for key in sorted(signals.keys() - overdue)])
 
 

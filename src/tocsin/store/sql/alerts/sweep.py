@@ -238,7 +238,7 @@ def check_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     rows = conn.execute(locked, {"now": now}).all()
     active = [row.job_id for row in rows if row.active]
     done = [row.job_id for row in rows if not row.active]
-    for activity in load_activities(conn, tx.statements, tx.cache, active, now) if active else ():
+    for activity in load_activities(conn, tx.cache, active, now) if active else ():
         verdict = check_job(activity, now)
         if verdict.signal is not None:
             add_signals(tx, [verdict.signal], now=now)

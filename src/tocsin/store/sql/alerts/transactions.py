@@ -79,7 +79,7 @@ def process_signals(
             signals = [signal for signal in signals if signal.id not in postponed]
             infos = {key: info for key, info in infos.items() if key not in postponed}
             tx.alerts.wake |= bool(new)
-        if found := describe_signals(conn, tx.statements, tx.cache, signals):
+        if found := describe_signals(conn, tx.cache, signals):
             stored = load_grouping_input(conn, found, infos, policies)
             result = apply_signals(
                 found, stored, now, ids=_generate_incident_ids(last, now, ids[0])

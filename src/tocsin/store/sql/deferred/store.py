@@ -326,7 +326,7 @@ class SqlDeferred(StoreBase, DeferredStore):
     def describe_executions(
         self, conn: Connection, executions: Sequence[Execution], *, with_output: bool = False
     ) -> Mapping[str, AttemptDescription]:
-        describer = AttemptDescriber(conn, self._statements, self._cache, executions)
+        describer = AttemptDescriber(conn, self._cache, executions)
         return {
             one.id: described
             for one in executions

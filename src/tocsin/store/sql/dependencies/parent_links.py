@@ -18,14 +18,13 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import NewLinks
 from tocsin.store.sql.dependencies.cycles import check_new_links, reject_cycles_among
 from tocsin.store.sql.dependencies.edited_parents import LinkWriter, load_unfinished_edits
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
 from tocsin.store.sql.dependencies.work import has_children
-from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches
@@ -112,15 +111,14 @@ def list_stale_children(conn: Connection, limit: int) -> Sequence[str]:
 class ParentLinks:
     """Reads and writes links within one transaction. Writing needs ``lock_dependencies``."""
 
-    def __init__(self, conn: Connection, statements: Statements, cache: JobCache) -> None:
+    def __init__(self, conn: Connection, cache: JobCache) -> None:
         self._conn = conn
-        self._statements = statements
         self._cache = cache
         self.writer = LinkWriter(conn)
 
     def load_jobs(self, ids: Iterable[str]) -> dict[str, Job]:
         """Load the outlines of jobs by id, omitting unreadable ones."""
-        return load_job_outlines(self._conn, self._statements, self._cache, ids)
+        return load_outlines(self._conn, self._cache, ids)
 
     def load(self, job_ids: Iterable[str]) -> dict[str, list[LinkedParent]]:
         """Load the parents of jobs, in the order of ``after``. Jobs without any are omitted."""

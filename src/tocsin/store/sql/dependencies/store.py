@@ -146,7 +146,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
         conn = tx.conn
         changes, now = DependencyChanges(), work.now
-        links = ParentLinks(conn, self._statements, self._cache)
+        links = ParentLinks(conn, self._cache)
         waits = WaitResolver(tx, links, changes, now)
         tried = self._follow_edits(tx, links, work, changes)
         followed = {job_id for job_id, agrees in tried.items() if agrees}

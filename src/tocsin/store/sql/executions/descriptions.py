@@ -13,14 +13,14 @@ from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.registry import UnknownTarget
-from tocsin.store.port.write_cost import JOBS_PER_READ
 from tocsin.store.sql.claims.held_executions import try_decode_execution
-from tocsin.store.sql.common.ids import id_chunks, is_id, sorted_chunks
+from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_last_attempts
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.streaming import load_outlines
 
 EXCERPT_CHUNKS = 3
 """The chunks of output that an excerpt is taken from, unless progress bars fill them."""
@@ -38,24 +38,13 @@ def load_jobs_by_id(
     return cache.decode_rows(rows)
 
 
-def load_job_outlines(
-    conn: Connection, statements: Statements, cache: JobCache, ids: Iterable[str]
-) -> dict[str, Job]:
-    """Like ``load_jobs_by_id``, for outlines."""
-    parts = sorted_chunks(filter(is_id, ids), JOBS_PER_READ)
-    rows = (row for part in parts for row in statements.load_jobs(conn, part))
-    return cache.decode_rows(rows, outlines=True)
-
-
 class AttemptDescriber:
     """Describes the attempts of some executions, with one query for their jobs."""
 
-    def __init__(
-        self, conn: Connection, statements: Statements, cache: JobCache, runs: Sequence[Execution]
-    ) -> None:
+    def __init__(self, conn: Connection, cache: JobCache, runs: Sequence[Execution]) -> None:
         self._conn = conn
         ids = (one.job_id for one in runs if one.attempts or one.deferred)
-        self._jobs = load_job_outlines(conn, statements, cache, ids)
+        self._jobs = load_outlines(conn, cache, ids)
         self._open = load_last_attempts(conn, (one.id for one in runs if one.deferred))
 
     def find_attempt(self, execution: Execution, number: int | None = None) -> Attempt | None:
@@ -100,14 +89,12 @@ def _may_be_edited(job: Job, since: int) -> bool:
     return job.version != since and not job.version == job.paused_version == since + 1
 
 
-def describe_signals(
-    conn: Connection, statements: Statements, cache: JobCache, signals: Sequence[Signal]
-) -> list[Signal]:
+def describe_signals(conn: Connection, cache: JobCache, signals: Sequence[Signal]) -> list[Signal]:
     """Return the signals, each with the description of the attempt that it is about."""
     ids = id_chunks(one.execution_id for one in signals if one.execution_id)
     rows = [row for part in ids for row in conn.execute(_BY_IDS, {"ids": part})]
     runs = {run.id: run for run in map(try_decode_execution, rows) if run is not None}
-    describer = AttemptDescriber(conn, statements, cache, list(runs.values()))
+    describer = AttemptDescriber(conn, cache, list(runs.values()))
 
     def describe(signal: Signal) -> Signal:
         run = runs.get(signal.execution_id or "")

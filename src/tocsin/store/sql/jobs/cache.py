@@ -9,12 +9,13 @@ from sqlalchemy import Connection, select
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.sizes import decoded_size
 from tocsin.store.port.write_cost import JOBS_PER_READ
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, id_chunks, sorted_chunks
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE, decoded_size, parse_outline
+from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE, parse_outline
 from tocsin.store.sql.jobs.tables import jobs as job_table
 
 log = structlog.stdlib.get_logger("tocsin.store")

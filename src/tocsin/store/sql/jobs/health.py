@@ -32,7 +32,7 @@ from tocsin.store.sql.alerts.signals import (
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import JobHealth
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.descriptions import load_job_outlines
+from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import health
 
 
@@ -50,7 +50,7 @@ def update_job_health(
         add_lost_periods(tx.conn, ended.lost)
         add_signals(tx, [miss_signal(ended.missed[job_id]) for job_id in sorted(ended.missed)])
     if replaced := ended.replaced:
-        jobs = load_job_outlines(tx.conn, tx.statements, tx.cache, replaced)
+        jobs = load_outlines(tx.conn, tx.cache, replaced)
         uncertain = [key for key in sorted(jobs) if has_unknown_outcome(jobs[key], replaced[key])]
         add_signals(tx, [miss_signal(replaced[job_id]) for job_id in uncertain])
 
@@ -87,7 +87,7 @@ def _record_results(
         down |= succeeded & {one.id for one in streaks.transient}
         at = max([now, *(last[job_id].finished_at or 0 for job_id in down)])
         still_down = down & behind | find_still_overdue(
-            conn, tx.statements, down - behind, at, any_job=limits.has_skip_limit
+            conn, down - behind, at, any_job=limits.has_skip_limit
         )
         delayed = {key: one for key, one in delayed.items() if key not in still_down}
         recovered = sorted(down - still_down - delayed.keys())

@@ -8,6 +8,7 @@ from typing import Any
 import msgspec
 
 from tocsin.domain.calls.placeholders import SINCE_NAMES, find_templates
+from tocsin.domain.jobs.sizes import decoded_size
 from tocsin.store.sql.common.rows import dump_json, load_json
 
 MAX_WHOLE_SIZE = 16_384
@@ -21,11 +22,6 @@ MAX_MEMBERS = 4
 
 _SINCE = "{{ since }}"
 _FIELDS = msgspec.json.Decoder(dict[str, msgspec.Raw])
-
-
-def decoded_size(definition: str) -> int:
-    """Return roughly how much memory a definition's JSON takes once it is decoded."""
-    return len(definition) + 64 * (definition.count("[") + definition.count("{"))
 
 
 def parse_outline(definition: str) -> dict[str, Any]:

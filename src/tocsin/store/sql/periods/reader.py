@@ -21,7 +21,6 @@ from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.sources.model import Source
 from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
 from tocsin.store.sql.claims.held_executions import try_decode_execution
-from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks, list_child_ids
 from tocsin.store.sql.dependencies.parent_results import MonitorResults, has_stored_result
@@ -44,18 +43,16 @@ _BY_ID = select(executions).where(executions.c.id == bindparam("key"))
 
 def read_periods_in(tx: Transaction, now: Millis) -> "SqlPeriodReader":
     """Return a reader for a write transaction."""
-    return SqlPeriodReader(tx.conn, tx.statements, tx.cache, now)
+    return SqlPeriodReader(tx.conn, tx.cache, now)
 
 
 class SqlPeriodReader(PeriodReader):
     """Reads each fact once, so take a new reader after a write or a wait for a lock."""
 
-    def __init__(
-        self, conn: Connection, statements: Statements, cache: JobCache, now: Millis
-    ) -> None:
+    def __init__(self, conn: Connection, cache: JobCache, now: Millis) -> None:
         self.now = now
         self._conn = conn
-        self._links = ParentLinks(conn, statements, cache)
+        self._links = ParentLinks(conn, cache)
         self._sources = SourceLookup(conn)
         self._periods: dict[tuple[str, bool], dict[PeriodKey, Period]] = {}
         self._runs: dict[str, tuple[Collection[PeriodKey], Sequence[Execution]]] = {}

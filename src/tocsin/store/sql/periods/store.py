@@ -19,6 +19,4 @@ class SqlPeriods(StoreBase, PeriodStore):
 
     @override
     async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
-        return await self._db.read(
-            lambda conn: read(SqlPeriodReader(conn, self._statements, self._cache, now))
-        )
+        return await self._db.read(lambda conn: read(SqlPeriodReader(conn, self._cache, now)))
