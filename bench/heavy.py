@@ -1,13 +1,16 @@
 """What one namespace's most expensive requests do to another, on a node of 1 GiB.
 
-The node is told its limit, and is killed if it exceeds it together with its children, as in a
-container. *Held* is the CPU time that the node uses while a request waits that needs no database.
-Unlike the latencies, it hardly depends on what else the machine is doing.
+The node gets the limit in ``TOCSIN_MEMORY_LIMIT``, which has the same effect as the limit that it
+would read from a container's cgroup. The benchmark makes no cgroup, which needs privileges. It adds
+up the kernel's high-water marks of the node and its workers, and kills the node above the limit.
+
+*Held* is the CPU time that the node uses while a request waits that needs no database. Unlike the
+latencies, it hardly depends on what else the machine is doing.
 """
 
 import contextlib
 import http.client
-import os
+import re
 import threading
 import time
 from collections import defaultdict
@@ -80,7 +83,7 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
         values = [value for span in spans.values() for value in observer.during(measure, span)]
         figures.add(f"{measure} p99", "ms", percentile(values, 0.99))
         figures.add(f"{measure} max", "ms", max(values))
-    figures.add("peak memory, with children", "MiB", observer.peak / MIB)
+    figures.add("peak memory with workers (VmHWM, no cgroup)", "MiB", observer.peak / MIB)
     for name, span in spans.items():
         figures.add(f"{name}: lateness p99", "ms", percentile(lateness[name], 0.99))
         for measure in ("ping", "held"):
@@ -193,17 +196,26 @@ class _Observer:
         return sample
 
     def _check_memory(self) -> None:
-        self.memory = _resident_with_children(self._node.pid)
+        self.memory = _take_peak_with_children(self._node.pid)
         self.peak = max(self.peak, self.memory)
         if self.peak > LIMIT:
             self._failures.append(RuntimeError(f"the node was killed at {self.peak // MIB} MiB"))
             self._node.kill()
 
 
-def _resident_with_children(pid: int) -> int:
-    total = 0
-    with contextlib.suppress(OSError):
-        total = int(Path(f"/proc/{pid}/statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-        for children in Path(f"/proc/{pid}/task").glob("*/children"):
-            total += sum(map(_resident_with_children, map(int, children.read_text().split())))
+def _take_peak_with_children(pid: int) -> int:
+    """Return the sum of the processes' resident peaks since the last call, in bytes.
+
+    It includes peaks between two calls. It is higher than a cgroup's figure would be, because it
+    counts shared libraries once per process.
+    """
+    process, total = Path(f"/proc/{pid}"), 0
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It has ended.
+        if peak := re.search(r"VmHWM:\s*(\d+) kB", (process / "status").read_text()):
+            total = int(peak[1]) * 1_024
+            # Otherwise peaks that are minutes apart would add up.
+            (process / "clear_refs").write_text("5")
+        for children in (process / "task").glob("*/children"):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # A thread has.
+                total += sum(map(_take_peak_with_children, map(int, children.read_text().split())))
     return total
