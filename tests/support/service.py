@@ -119,3 +119,20 @@ async def reaching() -> AsyncIterator[Transport]:
         )
     finally:
         await client.close()
+
+
+@contextmanager
+def hanging_once() -> Iterator[Service]:
+    """Respond with 200, but to the first request only at the end of the block."""
+    ended = threading.Event()
+
+    def behave(_: Asked) -> Answer:
+        if len(service.asked) == 1:
+            ended.wait()
+        return Answer(200)
+
+    with answering(behave) as service:
+        try:
+            yield service
+        finally:
+            ended.set()

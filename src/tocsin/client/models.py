@@ -113,6 +113,7 @@ class ChildBackfill:
     failed: int
     blocked: int
     remaining: int
+    uncertain: int = 0
 
     @classmethod
     def of(cls, data: Mapping[str, Any]) -> "ChildBackfill":
@@ -135,6 +136,8 @@ class Backfill:
     waiting_for: str | None
     blocked: int = 0
     """The periods that did not run, because a parent had not done its own."""
+    uncertain: int = 0
+    """The periods that it left out because they may have succeeded; see ``repeat_uncertain``."""
     children: Sequence[ChildBackfill] = ()
     """The backfills that follow this one. ``state`` does not include them."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
@@ -152,6 +155,7 @@ class Backfill:
             **{name: data[name] for name in names},
             waiting_for=data["waiting_for"],
             blocked=data.get("blocked", 0),
+            uncertain=data.get("uncertain", 0),
             children=tuple(map(ChildBackfill.of, data.get("children", ()))),
             data=data,
         )
@@ -164,13 +168,17 @@ class BackfillPreview:
     total: int
     periods: Sequence[datetime]
     """The scheduled times of the first 100 periods."""
+    uncertain: int = 0
+    """The periods left out, also downstream, because they may have succeeded."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @classmethod
     def of(cls, data: Mapping[str, Any]) -> "BackfillPreview":
         """Build a preview from its JSON object in an API response."""
         periods = tuple(map(datetime.fromisoformat, data["periods"]))
-        return cls(total=data["total"], periods=periods, data=data)
+        return cls(
+            total=data["total"], periods=periods, uncertain=data.get("uncertain", 0), data=data
+        )
 
 
 @dataclass(frozen=True, kw_only=True)

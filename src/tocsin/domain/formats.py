@@ -132,6 +132,9 @@ RETIREMENT = Feature(5, "retired job")
 REPAIR = Feature(5, "repair")
 """An older node would ignore its triggered periods, and repeat those that are done."""
 
+REPEAT_UNCERTAIN = Feature(5, "backfill", "repeat_uncertain")
+"""An older node would drop it when it stores the backfill's progress."""
+
 SUPERSESSION = Feature(5, "superseded run")
 """Until every node can read this reason, such a run has the reason ``changed``."""
 

@@ -68,12 +68,14 @@ def _check_result(job, action, listed, runs, require):
     if listed["state"] != "succeeded":
         return
     schedule = job.definition.at(action.at)["schedule"]
+    missed = []
     for period in fire_times(schedule, instant(listed["first"]), instant(listed["last"])):
         covered = any(
             run.state == "succeeded" or (not run.backfill and run.ended >= action.at - INSTANT)
             for run in _of_period(job, period)
         )
-        require("backfill misses a period", covered, action.at, job, period)
+        missed += [] if covered else [period]
+    require("backfill misses a period", len(missed) <= listed["uncertain"], action.at, job, *missed)
 
 
 def _check_alert(history, job, listed, runs, require):

@@ -66,7 +66,8 @@ def _check_bulk(history, action, require):
         require("bulk retry is replaced", run.reason != "replaced", at, job, run)
     if action.operation == BULK[0]:
         expected = _failed_periods(history, action)
-        require("bulk retry overlooks runs", counts["found"] >= len(expected), at, *expected)
+        reported = counts["found"] + counts["uncertain"]
+        require("bulk retry overlooks runs", reported >= len(expected), at, *expected)
 
 
 def _failed_periods(history, action):

@@ -63,6 +63,14 @@ class Backfill:
 
 
 @dataclass(frozen=True)
+class Acceptance:
+    """A request with ``repeat_uncertain``, for one of the jobs that it applies to."""
+
+    job: str
+    at: float
+
+
+@dataclass(frozen=True)
 class Record:
     """An entry of the public history of executions."""
 
@@ -72,7 +80,6 @@ class Record:
     ended: float = inf
     execution: str = ""
     trigger: str = "schedule"
-    is_repair: bool = False
 
 
 @dataclass
@@ -117,8 +124,7 @@ class History:
     named: list[NamedRun] = field(default_factory=list)
     backfills: list[Backfill] = field(default_factory=list)
     pauses: list[Pause] = field(default_factory=list)
-    warned: list[float] = field(default_factory=list)
-    """For each call that Tocsin warned a person that it would repeat, the time of that request."""
+    accepted: list[Acceptance] = field(default_factory=list)
     rescheduled: bool = False
     alerts: list[tuple[str, float]] = field(default_factory=list)
     """Jobs and monitors, each with a time at which an incident showed it as down."""

@@ -8,12 +8,13 @@
 
 A person asks for a run by naming it: with a trigger, a single retry, or a backfill of that very
 job. A repeat takes ``--for``, a single retry or ``--all``. Bulk retries, incident retries and
-repairs ask for neither. Only of a call whose outcome is unknown do retries and backfills ask for a
-repeat, because the person is told so. A repair never does.
+repairs ask for neither. The option ``repeat_uncertain`` asks for one repeat of each call that had
+ended without a response before the request.
 """
 
 from collections import Counter, defaultdict
 from dataclasses import dataclass
+from itertools import pairwise
 from math import inf
 
 from tests.simulation.periods.history import Work
@@ -70,25 +71,14 @@ def _repeats(history):
         Work(history.standbys.get(call.work.job, call.work.job), call.work.period)
         for call in history.calls
     )
-    warned = sorted(history.warned)
     for work in dict.fromkeys(originals):
         calls = _successes(history, work)
         calls.sort(key=lambda call: call.started + SIMULTANEOUS * _is_named(history, call))
         for call in _unrequested(history, calls, _pieces(history, work)):
             if calls[0].responded:
                 yield "a period succeeded twice", call.work
-            elif not _use_warning(history, warned, calls[calls.index(call) - 1], call):
+            else:
                 yield "a period succeeded twice, after a call with an unknown outcome", call.work
-
-
-def _use_warning(history, warned, previous, call):
-    """Whether a request after a call without a response said that it would repeat one."""
-    usable = [at for at in warned if previous.ended <= at <= call.started]
-    is_repair = any(record.is_repair for record in _records_of(history, call))
-    if previous.responded or is_repair or not usable:
-        return False
-    warned.remove(usable[0])
-    return True
 
 
 def _records_of(history, call):
@@ -115,15 +105,28 @@ def _unrequested(history, successes, pieces):
         for job in backfill.repeats
         if job != backfill.job or backfill.ended >= successes[0].started
     ]
-    for call in successes[pieces:]:
+    accepted = list(history.accepted)
+    for previous, call in pairwise(successes[pieces - 1 :]):
         if call.execution in repeatable:
             repeatable.remove(call.execution)
         elif usable := [
             (at, job) for at, job in requests if at <= call.started and job == call.work.job
         ]:
             requests.remove(min(usable))
+        elif acceptance := _find_acceptance(accepted, previous, call):
+            accepted.remove(acceptance)
         else:
             yield call
+
+
+def _find_acceptance(accepted, previous, call):
+    """Return a request between two calls that asked for a repeat, if the first had no response."""
+    usable = (
+        request
+        for request in accepted
+        if request.job == call.work.job and previous.ended <= request.at <= call.started
+    )
+    return None if previous.responded else next(usable, None)
 
 
 def _is_own_backfill(history, call):

@@ -87,11 +87,12 @@ class Chain(Shape):
     openings = _split("fail:dump break:dump,expire fail:load,expire slow:dump kill:load")
     remedies = _split(
         "for:dump for:load retry:load bulk incident backfill:load downstream:dump repair:purge"
+        " bulk-uncertain downstream-uncertain:dump"
     )
     others = _split(
         "period heal outage abort:dump pause:dump pause:load resume skip:dump skip:load cancel:dump"
         " cancel:load trigger:dump trigger:load retry:dump backfill:dump all:dump"
-        " all-downstream:dump repair:dump edit:time retry-oldest:dump"
+        " all-downstream:dump repair:dump edit:time retry-oldest:dump incident-uncertain"
     )
 
 
@@ -102,6 +103,7 @@ class Diamond(Shape):
     others = _split(
         "period heal outage kill:right pause:right resume skip:left cancel:right trigger:right"
         " for:root for:left backfill:join all-downstream:left repair:left repair:join edit:time"
+        " incident-uncertain downstream-uncertain:root"
     )
 
 
@@ -115,7 +117,7 @@ class TwoSchedules(Shape):
     others = _split(
         "heal fail:payroll kill:sync pause:payroll resume skip:payroll cancel:payroll"
         " for:sync retry:sync retry:report backfill:sync backfill:payroll all-downstream:sync"
-        " repair:payroll retry-oldest:sync"
+        " repair:payroll retry-oldest:sync bulk-uncertain"
     )
 
     @classmethod
@@ -158,6 +160,7 @@ class Payday(Shape):
     others = _split(
         "break:payroll fail:payslips heal expire outage kill:payroll pause:payroll resume"
         " skip:payroll trigger:payroll retry:payroll incident backfill:payroll repair:ledger"
+        " downstream-uncertain:payroll"
     )
 
     def __init__(self):
@@ -218,7 +221,7 @@ class Standby(Shape):
     others = _split(
         "heal outage fail:ship kill:backup pause:backup resume skip:backup cancel:ship"
         " trigger:backup retry:backup retry:verify backfill:backup all-downstream:backup"
-        " repair:ship"
+        " repair:ship incident-uncertain"
     )
 
     @classmethod
@@ -245,7 +248,7 @@ class Unscheduled(Shape):
     remedies = _split("burst:root for:root retry:right bulk incident repair:join")
     others = _split(
         "heal outage fail:left kill:right resume cancel:right cancel:join trigger:root trigger:join"
-        " for:join retry:root retry:join repair:root"
+        " for:join retry:root retry:join repair:root bulk-uncertain"
     )
 
     @classmethod

@@ -48,6 +48,19 @@ class Site(Namespace):
         (incident,) = [found for found in await self.incidents() if not found["closed_at"]]
         return await self.act(f"/incidents/{incident['id']}/retry", {})
 
+    async def lose_response(self, job, time):
+        """The node dies during the job's call at a time, and the target completes the work."""
+        self.slow.add(job)
+        await self.visit(time)
+        await self.world.kill()
+        await self.world.restart()
+
+    async def abort(self, job, body=None):
+        """Trigger a job and cancel its call, which the target completes."""
+        self.slow.add(job)
+        run = await self.act(f"/jobs/{job}/trigger", body)
+        await self.act(f"/executions/{run['id']}/cancel")
+
     async def add_calendar(self, name, *closed):
         await self.require("PUT", f"/calendars/{name}", {"closed": closed, "until": "2029-12-31"})
 

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from tests.simulation.periods.history import (
+    Acceptance,
     Backfill,
     Call,
     Due,
@@ -71,6 +72,28 @@ def test_one_request_allows_one_repeat():
 
 def test_a_success_counts_even_if_the_node_did_not_learn_of_it():
     assert broken(calls=[call(LOAD, 10, responded=False), call(LOAD, 30)]) == [1]
+
+
+@pytest.mark.parametrize(
+    ("responded", "acceptance", "promises"),
+    [
+        (False, Acceptance("load", 20), []),
+        (True, Acceptance("load", 20), [1]),
+        (False, Acceptance("pay", 20), [1]),
+        (False, Acceptance("load", 10.5), [1]),
+        (False, Acceptance("load", 40), [1]),
+    ],
+)
+def test_the_option_asks_only_for_the_repeat_of_an_earlier_call_without_a_response(
+    responded, acceptance, promises
+):
+    calls = [call(LOAD, 10, responded=responded), call(LOAD, 30)]
+    assert broken(calls=calls, accepted=[acceptance]) == promises
+
+
+def test_the_option_allows_one_repeat():
+    calls = [call(LOAD, at, responded=False) for at in (10, 30, 50)]
+    assert broken(calls=calls, accepted=[Acceptance("load", 20)]) == [1]
 
 
 def test_a_standby_shares_the_periods_of_its_monitor():

@@ -60,30 +60,6 @@ async def test_an_edit_warns_that_it_drops_the_waiting_run(site):
 
 
 @pytest.mark.parametrize(
-    ("path", "preview", "body"),
-    [
-        ("/executions:retry", {"dry_run": True}, {"since": "2027-01-12T00:00:00Z"}),
-        ("/incidents/1/retry", {"dry_run": True}, {}),
-        ("/jobs/pay/backfills", {}, {"from": "2027-01-12"}),
-    ],
-)
-@story
-async def test_retries_and_backfills_count_the_calls_that_may_have_succeeded(
-    site, path, preview, body
-):
-    await site.add_job("pay", NIGHTLY, delivery="at_most_once")
-    site.slow.add("pay")
-    await site.visit(NIGHT)
-    await site.world.kill()
-    await site.world.restart()
-    assert (await site.repair("pay"))["total"] == 0
-    counted = await site.post(path if preview else f"{path}:preview", body | preview)
-    assert (counted["uncertain"], site.called()) == (1, ["pay"])
-    await site.act(path, body)
-    assert site.warning == "this repeats 1 call of at_most_once jobs that may have succeeded"
-
-
-@pytest.mark.parametrize(
     ("failures", "remedy", "words"),
     [
         (2, "repairs", None),

@@ -2,11 +2,11 @@
 
 import asyncio
 import json
-import re
 from math import inf
 
 from tests.simulation.alerts.clock import DAY, from_rfc3339
 from tests.simulation.periods.history import (
+    Acceptance,
     Backfill,
     Call,
     Due,
@@ -63,10 +63,7 @@ class User(Namespace):
 
     async def _request(self, method, path, body=None):
         """Return the response if the request is accepted."""
-        now = self.world.now
         status, response = await self.submit(method, path, body)
-        if warned := re.search(r"repeats (\d+) calls? .* may have succeeded", self.warning):
-            self.history.warned += [now] * int(warned[1])
         result = {key: response[key] for key in ("detail", "total", "started") if key in response}
         self.log(f"  {method} {path} {json.dumps(body) if body else ''} -> {status} {result or ''}")
         if status >= 400 and status not in {409, 422}:
@@ -181,14 +178,28 @@ class User(Namespace):
     async def do_retry_oldest(self, job):
         await self.do_retry(job, 0)
 
-    async def do_bulk(self):
-        everything = {"since": rfc3339(-10 * DAY), "until": rfc3339(self.world.now + 1)}
-        await self._request("POST", "/executions:retry", everything)
+    def _note_acceptance(self, options, jobs, at):
+        if options.get("repeat_uncertain"):
+            self.history.accepted += [Acceptance(job, at) for job in jobs]
 
-    async def do_incident(self):
+    async def do_bulk(self, **options):
+        now = self.world.now
+        everything = {"since": rfc3339(-10 * DAY), "until": rfc3339(now + 1)}
+        if await self._request("POST", "/executions:retry", everything | options):
+            self._note_acceptance(options, self.shape.parents, now)
+
+    async def do_bulk_uncertain(self):
+        await self.do_bulk(repeat_uncertain=True)
+
+    async def do_incident(self, **options):
         for incident in (await self.incidents())[::-1]:
-            if not incident["closed_at"]:
-                await self._request("POST", f"/incidents/{incident['id']}/retry", {})
+            now, path = self.world.now, f"/incidents/{incident['id']}/retry"
+            if not incident["closed_at"] and await self._request("POST", path, options):
+                jobs = [subject["name"] for subject in incident["subjects"]]
+                self._note_acceptance(options, jobs, now)
+
+    async def do_incident_uncertain(self):
+        await self.do_incident(repeat_uncertain=True)
 
     async def do_backfill(self, job, **options):
         """Backfill all times since the jobs were created."""
@@ -198,11 +209,15 @@ class User(Namespace):
         if response and response["total"] + len(response["downstream"]):
             children = self.shape.descendants(job) if "downstream" in options else ()
             repeats = (job, *children) if "all" in options else ()
+            self._note_acceptance(options, (job, *children), now)
             self.history.backfills.append(Backfill(job, now, repeats))
             self._backfills[response["id"]] = self.history.backfills[-1]
 
     async def do_downstream(self, job):
         await self.do_backfill(job, downstream=True)
+
+    async def do_downstream_uncertain(self, job):
+        await self.do_backfill(job, downstream=True, repeat_uncertain=True)
 
     async def do_all(self, job):
         await self.do_backfill(job, all=True)
@@ -254,9 +269,8 @@ class User(Namespace):
             }
             ended = from_rfc3339(run["finished_at"]) if run["finished_at"] else inf
             reason = "lost" if run["error_kind"] == "lost" else run["reason"]
-            is_repair = run["trigger"] == "backfill" and bool(run["retry_of"])
             records += [
-                Record(work, run["state"], reason, ended, run["id"], run["trigger"], is_repair)
+                Record(work, run["state"], reason, ended, run["id"], run["trigger"])
                 for work in sorted(works, key=str)
             ]
         return records

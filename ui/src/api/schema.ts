@@ -1001,7 +1001,7 @@ export interface paths {
         put?: never;
         /**
          * Run a job's past periods
-         * @description Runs the open, dropped and uncertain periods, one at a time and oldest first. The range may have up to 20,000 scheduled times.
+         * @description Runs the open and dropped periods, one at a time and oldest first. The range may have up to 20,000 scheduled times.
          */
         post: operations["startBackfill"];
         delete?: never;
@@ -3197,7 +3197,7 @@ export interface components {
         BackfillIn: {
             /**
              * All
-             * @description Also run the periods that are done, waived or unknown.
+             * @description Also run the periods that are done, uncertain, waived or unknown.
              */
             all?: boolean | null;
             /**
@@ -3218,6 +3218,11 @@ export interface components {
             params?: {
                 [key: string]: unknown;
             } | null;
+            /**
+             * Repeat Uncertain
+             * @description Also run the uncertain periods: those of `at_most_once` calls that got no response, and may have succeeded.
+             */
+            repeat_uncertain?: boolean | null;
             /**
              * To
              * @description Included too; by default now.
@@ -3302,7 +3307,7 @@ export interface components {
             last: string;
             /**
              * Left Out
-             * @description Further periods, which need no run.
+             * @description Further periods, which get no run.
              */
             left_out: number;
             /**
@@ -3321,6 +3326,8 @@ export interface components {
              * @description Whether it is part of a repair.
              */
             repair: boolean;
+            /** Repeat Uncertain */
+            repeat_uncertain: boolean;
             /** @description `failed` if it has ended with failed or blocked periods. */
             state: components["schemas"]["BackfillState"];
             /** Succeeded */
@@ -3335,6 +3342,11 @@ export interface components {
              * @description The sum of the next four numbers.
              */
             total: number;
+            /**
+             * Uncertain
+             * @description Those of them that may have succeeded; see `repeat_uncertain`.
+             */
+            uncertain: number;
             /**
              * Waiting For
              * @description Why the next run has not started.
@@ -3377,7 +3389,7 @@ export interface components {
             total: number;
             /**
              * Uncertain
-             * @description The periods to run, also downstream, that may have succeeded.
+             * @description Left out, also downstream, because they may have succeeded. Only `repeat_uncertain` or `all` runs them.
              */
             uncertain: number;
             /**
@@ -4030,6 +4042,8 @@ export interface components {
             succeeded: number;
             /** Total */
             total: number;
+            /** Uncertain */
+            uncertain: number;
         };
         /**
          * ChildOut
@@ -5917,6 +5931,11 @@ export interface components {
              * @description Only each job's last failure.
              */
             latest_only?: boolean | null;
+            /**
+             * Repeat Uncertain
+             * @description Also run the uncertain periods: those of `at_most_once` calls that got no response, and may have succeeded.
+             */
+            repeat_uncertain?: boolean | null;
         };
         /**
          * IncidentTimelineOut
@@ -9458,6 +9477,11 @@ export interface components {
              */
             paused?: boolean | null;
             /**
+             * Repeat Uncertain
+             * @description Also run the uncertain periods: those of `at_most_once` calls that got no response, and may have succeeded.
+             */
+            repeat_uncertain?: boolean | null;
+            /**
              * Since
              * @description Earliest scheduled time, included.
              */
@@ -9507,7 +9531,7 @@ export interface components {
             started: number;
             /**
              * Uncertain
-             * @description Those of them that may have succeeded.
+             * @description Further periods, which may have succeeded. Only `repeat_uncertain` retries them.
              */
             uncertain: number;
         };

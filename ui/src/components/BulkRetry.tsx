@@ -14,6 +14,7 @@ import { formatDuration } from "../lib/time";
 import { ErrorNote } from "./ErrorNote";
 import { Guarded } from "./Guarded";
 import { SkeletonLines } from "./Panel";
+import { RepeatUncertain } from "./RepeatUncertain";
 
 /** Values are milliseconds between two retries. */
 const PACES = [
@@ -26,7 +27,11 @@ const PACES = [
 /** A selection of failed executions, and the request that counts or retries them. */
 export interface RetryChoice {
   label: string;
-  send: (options: { interval: string; dry_run: boolean }) => Promise<RetriesOut>;
+  send: (options: {
+    interval: string;
+    dry_run: boolean;
+    repeat_uncertain: boolean;
+  }) => Promise<RetriesOut>;
 }
 
 interface RetryPlan {
@@ -68,19 +73,26 @@ function RetryForm({ plan, onDone }: { plan: () => RetryPlan; onDone: () => void
   const [{ choices, describe, empty }] = useState(plan);
   const [pace, setPace] = useState("1000");
   const interval = `${pace}ms`;
+  const [repeatUncertain, setRepeatUncertain] = useState(false);
+  const countAll = (repeat_uncertain: boolean) =>
+    Promise.all(
+      choices.map(async (choice) => ({
+        choice,
+        ...(await choice.send({ interval, dry_run: true, repeat_uncertain })),
+      })),
+    );
   const counts = useQuery({
     queryKey: ["bulk-retry", useId()],
-    queryFn: () =>
-      Promise.all(
-        choices.map(async (choice) => ({
-          choice,
-          ...(await choice.send({ interval, dry_run: true })),
-        })),
-      ),
+    queryFn: async () => {
+      const usual = await countAll(false);
+      const uncertain = usual[0]?.uncertain ?? 0;
+      return { usual, uncertain, withUncertain: uncertain > 0 ? await countAll(true) : usual };
+    },
     gcTime: 0,
   });
   const retry = useMutation({
-    mutationFn: (choice: RetryChoice) => choice.send({ interval, dry_run: false }),
+    mutationFn: (choice: RetryChoice) =>
+      choice.send({ interval, dry_run: false, repeat_uncertain: repeatUncertain }),
     onSuccess: (result) => {
       onDone();
       showResultToast(result);
@@ -91,20 +103,30 @@ function RetryForm({ plan, onDone }: { plan: () => RetryPlan; onDone: () => void
   });
   if (counts.error) return <ErrorNote error={counts.error} retry={() => void counts.refetch()} />;
   if (!counts.data) return <SkeletonLines count={4} />;
-  const [all] = counts.data;
-  if (!all?.found)
+  const { usual, uncertain, withUncertain } = counts.data;
+  const selected = repeatUncertain ? withUncertain : usual;
+  const [all] = selected;
+  const [everything] = withUncertain;
+  if (!all || !everything?.found)
     return <p>{empty} Retries that succeeded or are in progress are not repeated.</p>;
   return (
     <div className="grid">
       <div className="wrap">
-        {describe(all)}.{all.more && " More remain; retry again afterwards."} Each retry sends its
-        original scheduled time, oldest first. Children wait until their parents have done that
-        period.
+        {describe(everything)}.{all.more && " More remain; retry again afterwards."} Each retry
+        sends its original scheduled time, oldest first. Children wait until their parents have done
+        that period.
       </div>
+      {uncertain > 0 && (
+        <RepeatUncertain
+          periods={uncertain}
+          checked={repeatUncertain}
+          onChange={setRepeatUncertain}
+        />
+      )}
       {all.at_most_once > 0 && (
         <Warning>
-          At-most-once delivery applies to {all.at_most_once} of them. The target may have processed
-          these already.
+          At-most-once delivery applies to {count(all.at_most_once, "retry", "retries")}. The target
+          may have processed these already.
         </Warning>
       )}
       {all.left_out > 0 && (
@@ -121,7 +143,7 @@ function RetryForm({ plan, onDone }: { plan: () => RetryPlan; onDone: () => void
         value={pace}
         onChange={(event) => setPace(event.currentTarget.value)}
       />
-      {counts.data.map(({ choice, found, left_out }) => (
+      {selected.map(({ choice, found, left_out }) => (
         <Button
           key={choice.label}
           size="md"

@@ -6,6 +6,7 @@ import { ApiError } from "../api/problem";
 import type { BackfillIn, BackfillPreviewOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
+import { RepeatUncertain } from "../components/RepeatUncertain";
 import { serverTime } from "../lib/clock";
 import type { Job } from "../lib/definition";
 import { capitalize, count } from "../lib/text";
@@ -59,22 +60,33 @@ export function BackfillForm({ job, onDone }: Props) {
   );
 }
 
-function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
-  const client = useQueryClient();
-  const zone = job.schedule.timezone ?? "UTC";
-  const [request, setRequest] = useState(first);
-  const [key, setKey] = useState(randomUuid);
-  const change = (part: Partial<BackfillIn>) => {
-    setRequest({ ...request, ...part });
-    setKey(randomUuid());
-  };
-  const preview = useQuery({
+function usePreview(job: Job, request: BackfillIn) {
+  return useQuery({
     queryKey: ["backfill-preview", job.id, request],
     queryFn: ({ signal }) => previewBackfill(job.id, request, signal),
     enabled: request.from !== "",
     gcTime: 0,
     retry: false,
   });
+}
+
+function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
+  const client = useQueryClient();
+  const zone = job.schedule.timezone ?? "UTC";
+  const [range, setRange] = useState(first);
+  const [repeatUncertain, setRepeatUncertain] = useState(false);
+  const [key, setKey] = useState(randomUuid);
+  const changeRepeat = (checked: boolean) => {
+    setRepeatUncertain(checked);
+    setKey(randomUuid());
+  };
+  const change = (part: Partial<BackfillIn>) => {
+    setRange({ ...range, ...part });
+    changeRepeat(false); // The user accepted the repeat of other periods.
+  };
+  const request = repeatUncertain ? { ...range, repeat_uncertain: true } : range;
+  const uncertain = usePreview(job, range).data?.uncertain ?? 0;
+  const preview = usePreview(job, request);
   const start = useMutation({
     mutationFn: () => startBackfill(job.id, request, key),
     onSuccess: onDone,
@@ -86,7 +98,9 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
   const fieldError = parameter
     ? `the parameter ${parameter} ${problem?.message}`
     : problem?.message;
-  const total = preview.data?.total ?? 0;
+  const downstream = Object.values(preview.data?.downstream ?? {});
+  // The uncertain periods may all be downstream, of a job that has nothing to run itself.
+  const total = preview.data?.total || downstream.reduce((sum, periods) => sum + periods, 0);
   return (
     <form
       className="grid"
@@ -127,7 +141,7 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
         />
       ))}
       <Checkbox
-        label="Also run periods that are done, waived or unknown"
+        label="Also run periods that are done, uncertain, waived or unknown"
         checked={request.all ?? false}
         onChange={(event) => change({ all: event.currentTarget.checked })}
       />
@@ -136,6 +150,9 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
         checked={request.downstream ?? false}
         onChange={(event) => change({ downstream: event.currentTarget.checked })}
       />
+      {uncertain > 0 && (
+        <RepeatUncertain periods={uncertain} checked={repeatUncertain} onChange={changeRepeat} />
+      )}
       {preview.isLoading && <SkeletonLines count={3} />}
       {preview.data && <Preview preview={preview.data} />}
       {problem?.code === "empty" ? (
@@ -151,10 +168,11 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
 }
 
 function Preview({ preview }: { preview: BackfillPreviewOut }) {
-  const { total, scheduled, succeeded, unfinished, periods, timezone } = preview;
+  const { total, scheduled, succeeded, unfinished, uncertain, periods, timezone } = preview;
   const leftOut = [
     succeeded > 0 && `${succeeded.toLocaleString("en")} done or waived`,
     unfinished > 0 && `${unfinished.toLocaleString("en")} in progress`,
+    uncertain > 0 && `${uncertain.toLocaleString("en")} uncertain`,
   ].filter(Boolean);
   return (
     <div>
@@ -165,9 +183,6 @@ function Preview({ preview }: { preview: BackfillPreviewOut }) {
         {leftOut.length > 0 && ` Left out: ${leftOut.join(", ")}.`}
         {Object.entries(preview.downstream).map(
           ([name, periods]) => ` Then ${count(periods, "period")} of ${name}.`,
-        )}
-        {preview.uncertain > 0 && (
-          <strong> {count(preview.uncertain, "call")} of these may have succeeded already.</strong>
         )}
       </div>
       {total > 0 && (

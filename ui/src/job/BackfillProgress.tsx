@@ -4,7 +4,10 @@ import { StateBadge } from "../components/State";
 import { count } from "../lib/text";
 import "./backfill.css";
 
-export type Progress = Pick<BackfillOut, "state" | "total" | "succeeded" | "failed" | "blocked">;
+export type Progress = Pick<
+  BackfillOut,
+  "state" | "total" | "succeeded" | "failed" | "blocked" | "uncertain"
+>;
 
 /** The state and the counts of one job's backfill. */
 export function BackfillSummary({
@@ -14,7 +17,7 @@ export function BackfillSummary({
   progress: Progress;
   note?: string | undefined;
 }) {
-  const { state, total, succeeded, failed, blocked } = progress;
+  const { state, total, succeeded, failed, blocked, uncertain } = progress;
   return (
     <>
       {state === "failed" && failed === 0 && blocked > 0 ? (
@@ -28,10 +31,14 @@ export function BackfillSummary({
       <span>
         {note && `${note} This job: `}
         {total === 0
-          ? "No extra run needed"
+          ? uncertain > 0
+            ? "No period ran"
+            : "No extra run needed"
           : `${succeeded.toLocaleString("en")} of ${count(total, "period")} succeeded`}
         {failed > 0 && `, ${failed} failed`}
         {blocked > 0 && `, ${blocked} blocked by a parent`}
+        {uncertain > 0 &&
+          `, ${uncertain} left out as uncertain (another backfill can repeat ${uncertain === 1 ? "it" : "them"})`}
       </span>
     </>
   );

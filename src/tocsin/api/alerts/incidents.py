@@ -176,4 +176,4 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def retry_incident(ref: IncidentRef, request: Request) -> Response:
         data = await read_optional_json(request, context.body_limits.body)
         retries = context.services.incident_retries.with_scope(get_caller_scope(request))
-        return retries_response(request, await retries.retry(ref, data))
+        return retries_response(request, data, await retries.retry(ref, data))

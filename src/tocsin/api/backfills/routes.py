@@ -39,7 +39,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         _PATH,
         status_code=202,
         summary="Run a job's past periods",
-        description="Runs the open, dropped and uncertain periods, one at a time and "
+        description="Runs the open and dropped periods, one at a time and "
         f"oldest first. The range may have up to {MAX_PERIODS:,} scheduled times.",
         responses=response_docs(202, BackfillOut, "The backfill", 404, 409, 507, headers=REPLAYED),
         openapi_extra=request_docs(BackfillIn, _EXAMPLE, headers=[IDEMPOTENCY_KEY]),
@@ -48,7 +48,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def start_backfill(ref: JobRef, request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
         started = await scoped(request).start(ref, data, key=request.headers.get("idempotency-key"))
-        warn(request, *warn_of_uncertain(started.uncertain))
+        warn(request, *warn_of_uncertain(started.view.uncertain))
         return await concealed_response(
             context, request, backfill_json(started.view), 202, replay_headers(started.replayed)
         )

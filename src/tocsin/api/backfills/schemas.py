@@ -26,7 +26,11 @@ class BackfillPreviewOut(TypedDict):
     succeeded: Annotated[int, Field(description="Left out, because they are done or waived.")]
     unfinished: Annotated[int, Field(description="Left out, because they are in progress.")]
     uncertain: Annotated[
-        int, Field(description="The periods to run, also downstream, that may have succeeded.")
+        int,
+        Field(
+            description="Left out, also downstream, because they may have succeeded. "
+            "Only `repeat_uncertain` or `all` runs them."
+        ),
     ]
     timezone: str
     periods: Annotated[
@@ -54,6 +58,7 @@ class ChildBackfillOut(TypedDict):
     succeeded: int
     failed: int
     blocked: int
+    uncertain: int
     remaining: int
 
 
@@ -69,6 +74,7 @@ class BackfillOut(TypedDict):
     last: Instant
     timezone: Annotated[str, Field(description="That of the job at the start.")]
     all: bool
+    repeat_uncertain: bool
     repair: Annotated[bool, Field(description="Whether it is part of a repair.")]
     params: dict[str, str]
     downstream: Annotated[list[str], Field(description="The jobs whose backfills follow this one.")]
@@ -78,7 +84,10 @@ class BackfillOut(TypedDict):
     failed: int
     blocked: Annotated[int, Field(description="Not run, for lack of a parent's success.")]
     remaining: int
-    left_out: Annotated[int, Field(description="Further periods, which need no run.")]
+    left_out: Annotated[int, Field(description="Further periods, which get no run.")]
+    uncertain: Annotated[
+        int, Field(description="Those of them that may have succeeded; see `repeat_uncertain`.")
+    ]
     next_period: Annotated[Instant | None, Field(description="The oldest one that remains.")]
     execution_id: Annotated[str | None, Field(description="Its unfinished run.")]
     waiting_for: Annotated[str | None, Field(description="Why the next run has not started.")]
@@ -141,7 +150,7 @@ def preview_json(own: Selection, *downstream: Selection) -> BackfillPreviewOut:
     return {
         "scheduled": scheduled,
         "total": total,
-        "succeeded": scheduled - total - own.unfinished,
+        "succeeded": scheduled - total - own.unfinished - own.uncertain,
         "unfinished": own.unfinished,
         "uncertain": sum(selection.uncertain for selection in (own, *downstream)),
         "timezone": timezone,
@@ -196,6 +205,7 @@ def backfill_json(view: BackfillView) -> BackfillOut:
         "last": format_instant(backfill.last),
         "timezone": backfill.timezone,
         "all": backfill.all,
+        "repeat_uncertain": backfill.repeat_uncertain,
         "repair": backfill.repair,
         "params": backfill.params or {},
         "downstream": list(backfill.downstream),
@@ -208,6 +218,7 @@ def backfill_json(view: BackfillView) -> BackfillOut:
                 "succeeded": child.succeeded,
                 "failed": child.failed,
                 "blocked": count_times(child.blocked),
+                "uncertain": child.uncertain,
                 "remaining": child.remaining,
             }
             for job, child in view.children
@@ -218,6 +229,7 @@ def backfill_json(view: BackfillView) -> BackfillOut:
         "blocked": count_times(backfill.blocked),
         "remaining": backfill.remaining,
         "left_out": backfill.left_out,
+        "uncertain": backfill.uncertain,
         "next_period": format_optional(backfill.next_period),
         "execution_id": backfill.execution_id,
         "waiting_for": None if backfill.waiting_for is None else backfill.waiting_for.description,

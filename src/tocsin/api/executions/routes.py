@@ -169,7 +169,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def retry_executions(request: Request) -> Response:
         data = await read_json(request, limits.body)
         found = await context.services.retries.with_scope(get_caller_scope(request)).retry(data)
-        return retries_response(request, found)
+        return retries_response(request, data, found)
 
     @app.get(
         f"{PREFIX}/{{ref}}",
@@ -248,9 +248,9 @@ def _read_states(names: Sequence[str]) -> tuple[tuple[State, ...], bool | None]:
     return states, None if waiting is running or State.CLAIMED in names else waiting
 
 
-def retries_response(request: Request, result: BulkRetryResult) -> Response:
-    """Build the response to a bulk or incident retry."""
-    if result.started:
+def retries_response(request: Request, data: object, result: BulkRetryResult) -> Response:
+    """Build the response to a bulk or incident retry, whose valid body is ``data``."""
+    if not (isinstance(data, dict) and data.get("dry_run")):
         warn(request, *warn_of_uncertain(result.uncertain))
     return json_response(asdict(result))
 

@@ -175,7 +175,13 @@ class RetriesOut(TypedDict):
     at_most_once: Annotated[
         int, Field(description="Executions of at-most-once jobs, which may be unsafe to repeat.")
     ]
-    uncertain: Annotated[int, Field(description="Those of them that may have succeeded.")]
+    uncertain: Annotated[
+        int,
+        Field(
+            description="Further periods, which may have succeeded. "
+            "Only `repeat_uncertain` retries them."
+        ),
+    ]
     started: int
     left_out: Annotated[
         int,

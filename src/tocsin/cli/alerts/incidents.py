@@ -8,7 +8,14 @@ from rich.text import Text
 
 from tocsin.cli.alerts.display import print_incident, print_timeline
 from tocsin.cli.common.groups import create_command_group
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Note, Server, note_body
+from tocsin.cli.common.parameters import (
+    DEFAULT_SERVER,
+    AsJson,
+    Note,
+    RepeatUncertain,
+    Server,
+    note_body,
+)
 from tocsin.cli.common.times import now_ms
 from tocsin.cli.display.output import (
     ListTable,
@@ -18,8 +25,10 @@ from tocsin.cli.display.output import (
     print_line,
     single_line,
 )
+from tocsin.cli.jobs.periods import describe_uncertain
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_open_incidents
+from tocsin.cli.remote.errors import errors_with_option_names
 from tocsin.domain.alerts.incident import PAUSED_BY_RULE
 
 app = create_command_group("Inspect, acknowledge, silence, retry and close incidents.")
@@ -116,21 +125,26 @@ def silence(
 
 @app.command("retry")
 def retry(
+    *,
     ref: IncidentRef,
     latest: Annotated[bool, typer.Option("--latest", help="Only each job's last failure.")] = False,
     interval: Annotated[
         str, typer.Option(metavar="DURATION", help="Time between two retries; up to 1m.")
     ] = "1s",
+    repeat_uncertain: RepeatUncertain = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only count them.")] = False,
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Retry the runs that failed or were missed in an incident, oldest first."""
     body = {"latest_only": latest, "interval": interval, "dry_run": dry_run}
-    result = _post_action(server, ref, "retry", body)
+    if repeat_uncertain:  # Older servers refuse the field.
+        body["repeat_uncertain"] = True
+    with errors_with_option_names({"repeat_uncertain": "--repeat-uncertain"}):
+        result = _post_action(server, ref, "retry", body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
-        if uncertain := result.get("uncertain"):
-            print_line(f"may have succeeded already: {uncertain:,}")
+        if uncertain := result.get("uncertain"):  # Otherwise the server's warning says so.
+            print_line(f"left out: {describe_uncertain(uncertain)}")
     else:
         print_line(f"retries scheduled: {result['started']:,}, one every {interval}")
     if result["left_out"]:

@@ -227,6 +227,12 @@ Note = Annotated[
 ]
 
 
+RepeatUncertain = Annotated[
+    bool,
+    typer.Option("--repeat-uncertain", help="Also repeat at-most-once calls without a response."),
+]
+
+
 def note_body(note: str | None) -> dict[str, str] | None:
     """Return the request body for the option ``--note``."""
     return None if note is None else {"note": note}

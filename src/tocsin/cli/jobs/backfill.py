@@ -8,7 +8,14 @@ import typer
 from rich.text import Text
 
 from tocsin.cli.common.failure import ExitCode, usage_error
-from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Note, Server, note_body
+from tocsin.cli.common.parameters import (
+    DEFAULT_SERVER,
+    AsJson,
+    Note,
+    RepeatUncertain,
+    Server,
+    note_body,
+)
 from tocsin.cli.common.times import format_in_zone, format_relative_time, load_zone, now_ms
 from tocsin.cli.display.output import (
     DetailView,
@@ -22,7 +29,13 @@ from tocsin.cli.display.output import (
 )
 from tocsin.cli.jobs.definition import parse_pairs
 from tocsin.cli.jobs.parameters import JobRef
-from tocsin.cli.jobs.periods import RangeEnd, RangeStart, count_periods, print_periods
+from tocsin.cli.jobs.periods import (
+    RangeEnd,
+    RangeStart,
+    count_periods,
+    describe_uncertain,
+    print_periods,
+)
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import ApiError, errors_with_option_names
 
@@ -32,7 +45,13 @@ if TYPE_CHECKING:
 MAX_FAILURES_SHOWN = 5
 MAX_PERIODS_SHOWN = 10
 
-_OPTIONS = {"from": "--from", "to": "--to", "params": "--param", "downstream": "--downstream"}
+_OPTIONS = {
+    "from": "--from",
+    "to": "--to",
+    "params": "--param",
+    "downstream": "--downstream",
+    "repeat_uncertain": "--repeat-uncertain",
+}
 
 
 def backfill(
@@ -41,8 +60,9 @@ def backfill(
     start: RangeStart = None,
     end: RangeEnd = None,
     everything: Annotated[
-        bool, typer.Option("--all", help="Also run done, waived and unknown periods.")
+        bool, typer.Option("--all", help="Also run done, uncertain, waived and unknown periods.")
     ] = False,
+    repeat_uncertain: RepeatUncertain = False,
     param: Annotated[
         list[str] | None,
         typer.Option("--param", "-p", metavar="NAME=VALUE", help="Set a parameter; repeatable."),
@@ -62,7 +82,8 @@ def backfill(
     as_json: AsJson = False,
 ) -> None:
     """Run past periods that are not done. Without --from, show the progress."""
-    if start is None and (end is not None or everything or param or downstream or dry_run):
+    has_options = everything or repeat_uncertain or param or downstream or dry_run
+    if start is None and (end is not None or has_options):
         raise usage_error("--from: is required to start or preview a backfill")
     if cancel and (start is not None or wait):
         raise usage_error("--cancel: cannot be combined with --from or --wait")
@@ -75,6 +96,7 @@ def backfill(
         "all": everything,
         "params": params,
         "downstream": downstream,
+        **({"repeat_uncertain": True} if repeat_uncertain else {}),  # Older servers refuse it.
     }
     with connect(server) as client, errors_with_option_names(_OPTIONS):
         if dry_run:
@@ -160,7 +182,7 @@ def _print_preview(preview: Item) -> None:
     for name, count in preview["downstream"].items():
         print_line(f"and then {count_periods(count)} of {name}")
     if uncertain := preview.get("uncertain"):
-        print_line(f"may have succeeded already: {uncertain:,}")
+        print_line(f"left out: {describe_uncertain(uncertain)}")
 
 
 def _print_backfill(job: str, found: Item, children: list[Item], periods: Item) -> None:
@@ -174,8 +196,10 @@ def _print_backfill(job: str, found: Item, children: list[Item], periods: Item) 
     if found["params"]:
         table.add("Parameters", ", ".join(map("=".join, found["params"].items())))
     table.add("Progress", _describe_progress(found))
-    if found["left_out"]:
-        table.add("Left out", f"{count_periods(found['left_out'])} that other runs cover")
+    if covered := found["left_out"] - found.get("uncertain", 0):
+        table.add("Left out", f"{count_periods(covered)} that other runs cover")
+    if uncertain := sum(part.get("uncertain", 0) for part in (found, *children)):
+        table.add("" if covered else "Left out", describe_uncertain(uncertain))
     if period := found["next_period"]:
         label = "Next" if found["state"] == "running" else "Stopped at"
         table.add("Running" if found["execution_id"] else label, format_in_zone(period, zone))

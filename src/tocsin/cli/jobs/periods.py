@@ -142,6 +142,12 @@ def _explain_period(period: Item, zone: tzinfo | None) -> str:
     return single_line(" ".join(sentences))
 
 
+def describe_uncertain(count: int) -> str:
+    """Describe the uncertain periods that a retry or a backfill leaves out."""
+    them = "it" if count == 1 else "them"
+    return f"{count_periods(count)} that may have succeeded; --repeat-uncertain runs {them} again"
+
+
 def count_periods(count: int) -> str:
     """Return a number of periods in words, such as ``1 period``."""
     return f"{count:,} period{'' if count == 1 else 's'}"

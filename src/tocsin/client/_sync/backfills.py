@@ -17,7 +17,9 @@ class BackfillOptions(TypedDict, total=False):
     """The options of a backfill."""
 
     all: bool
-    """Also run the periods that are done, waived or unknown."""
+    """Also run the periods that are done, uncertain, waived or unknown."""
+    repeat_uncertain: bool
+    """Also run the periods whose ``at_most_once`` call got no response, and may have succeeded."""
     downstream: bool
     """Also run the jobs that wait for these periods."""
     params: Mapping[str, str | int | float | bool]
@@ -76,4 +78,7 @@ def format_range(start: Bound | None, end: Bound | None) -> dict[str, str | None
 
 
 def _request(start: Bound, end: Bound | None, options: BackfillOptions) -> dict[str, Any]:
-    return {**format_range(start, end), **options}
+    request = {**format_range(start, end), **options}
+    if not options.get("repeat_uncertain"):
+        request.pop("repeat_uncertain", None)  # Older servers refuse the field.
+    return request

@@ -79,8 +79,10 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     timezone: str
     all: bool = False
     """Whether periods that were done or waived run too."""
+    repeat_uncertain: bool = False
+    """Whether uncertain periods run too, which ``all`` implies."""
     repair: bool = False
-    """Whether it is part of a repair, which leaves uncertain periods to a user."""
+    """Whether it is part of a repair."""
     params: dict[str, str] | None = None
     variant: str = ""
     """That of its periods, if the parameters differ from the job's defaults."""
@@ -102,7 +104,9 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     succeeded: int = 0
     failed: int = 0
     left_out: int = 0
-    """The periods of the range that need no run."""
+    """The periods of the range that get no run."""
+    uncertain: int = 0
+    """Those of them that may have succeeded."""
     blocked: tuple[Series, ...] = ()
     """The periods that did not run, because a parent had not done them."""
     failed_in_a_row: int = 0
@@ -153,6 +157,11 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     def next_period(self) -> Millis | None:
         """The time of that period."""
         return None if (key := self.next_key) is None else key.time
+
+    @property
+    def accepted_until(self) -> Millis | None:
+        """The time of its request, if that asks to repeat uncertain periods."""
+        return self.created_at if self.all or self.repeat_uncertain else None
 
     @property
     def awaits_parents(self) -> bool:

@@ -51,6 +51,8 @@ def take_turn(
         if stuck and period.awaits_parents:  # Its own run goes on waiting, and alerts.
             return Turn(block_next(backfill, now))
         return _wait(backfill, Wait.OTHER_RUN, now)
+    if period.is_withheld(backfill.accepted_until):
+        return Turn(leave_out_next(replace(backfill, uncertain=backfill.uncertain + 1), now))
     if _needs_no_run(backfill, period, checked):
         return Turn(leave_out_next(backfill, now))
     if unmet and not (stuck or is_unneeded):
@@ -80,10 +82,6 @@ def _is_ahead(time: Millis, checked: Sequence[CheckedNeed], parents: Sequence[Ba
 
 
 def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedNeed]) -> bool:
-    if period.state is PeriodState.UNCERTAIN and (call := period.decided_by) is not None:
-        # Its user was warned only of the calls that were uncertain before the request.
-        is_new = (call.finished_at or 0) > backfill.created_at
-        return backfill.repair or (is_new and not backfill.all)
     if period.state is PeriodState.WAIVED or period.reason is Cause.HISTORY_EXPIRED:
         return not backfill.all
     if period.state is not PeriodState.DONE or (success := period.decided_by) is None:

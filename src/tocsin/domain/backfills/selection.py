@@ -11,7 +11,6 @@ from tocsin.domain.periods.chains import Span, find_descendants, is_within, list
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState
-from tocsin.domain.periods.warnings import count_uncertain
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
 
@@ -30,14 +29,10 @@ class Selection:
     """The scheduled times in its range."""
     wanted: Sequence[Period]
     unfinished: int = 0
-    """How many are left out because they are in progress. The others are done or waived."""
+    uncertain: int = 0
+    """How many are left out as in progress, and as uncertain. The others are done or waived."""
     parent_ids: tuple[str, ...] = ()
     """The jobs whose backfills it would follow."""
-
-    @property
-    def uncertain(self) -> int:
-        """How many of the periods to run may have been done."""
-        return count_uncertain(self.wanted)
 
 
 def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Sequence[Millis]:
@@ -55,10 +50,17 @@ def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Se
 
 
 def select_periods(
-    reader: PeriodReader, job: Job, scheduled: Sequence[Millis], *, variant: str, repeat: bool
+    reader: PeriodReader,
+    job: Job,
+    scheduled: Sequence[Millis],
+    *,
+    variant: str,
+    repeat: bool,
+    accepted_until: Millis | None,
 ) -> Selection:
-    """Select the open, dropped and uncertain periods; with ``repeat``, all but those in progress.
+    """Select the open and dropped periods; with ``repeat``, all but those in progress.
 
+    For ``accepted_until``, see ``Period.is_withheld``.
     Without ``repeat``, raises ``InvalidInput`` if a period is unknown.
     """
     reader.require_history(scheduled[0])
@@ -67,14 +69,24 @@ def select_periods(
     idle = [period for period in periods if period.state is not PeriodState.IN_PROGRESS]
     if not repeat and (unknown := [one for one in idle if one.state is PeriodState.UNKNOWN]):
         raise _unknown_history_error(unknown[-1], job.spec.schedule.timezone)
-    wanted = [period for period in idle if repeat or period.state in _UNDONE]
+    found = [period for period in idle if repeat or period.state in _UNDONE]
+    wanted = [period for period in found if not period.is_withheld(accepted_until)]
     return Selection(
-        job=job, scheduled=scheduled, wanted=wanted, unfinished=len(periods) - len(idle)
+        job=job,
+        scheduled=scheduled,
+        wanted=wanted,
+        unfinished=len(periods) - len(idle),
+        uncertain=len(found) - len(wanted),
     )
 
 
 def select_downstream(
-    reader: PeriodReader, root: Selection, *, repeat: bool, can_see: Callable[[Job], bool]
+    reader: PeriodReader,
+    root: Selection,
+    *,
+    repeat: bool,
+    accepted_until: Millis | None,
+    can_see: Callable[[Job], bool],
 ) -> list[Selection]:
     """Select each descendant's own undone periods within a backfill's range, parents first.
 
@@ -92,18 +104,24 @@ def select_downstream(
         ]
         whole = [_list_spans(job, parent, parent.scheduled) for parent in parents]
         times = _list_times(reader, job, whole, rerun, named=can_see(job))
-        wanted = [
+        found = [
             period
             for period in reader.load_periods(job, list(map(PeriodKey, times))).values()
             if period.state in _UNDONE
             or period.state is PeriodState.IN_PROGRESS
             or (repeat and any(is_within(spans, period.key.time) for spans in rerun))
         ]
-        followed = _list_followed(root, parents)
-        selected[job.id] = Selection(job=job, scheduled=times, wanted=wanted, parent_ids=followed)
-    return [
-        selection for selection in selected.values() if selection.wanted and selection is not root
-    ]
+        wanted = [period for period in found if not period.is_withheld(accepted_until)]
+        selected[job.id] = Selection(
+            job=job,
+            scheduled=times,
+            wanted=wanted,
+            uncertain=len(found) - len(wanted),
+            parent_ids=_list_followed(root, parents),
+        )
+    # A job with only uncertain periods gets a backfill too, which ends at once and reports them.
+    _, *descendants = selected.values()
+    return [selection for selection in descendants if selection.wanted or selection.uncertain]
 
 
 def _list_followed(root: Selection, parents: Sequence[Selection]) -> tuple[str, ...]:

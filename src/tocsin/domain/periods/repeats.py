@@ -13,6 +13,7 @@ from tocsin.domain.executions.run_context import (
     with_nominal_time,
 )
 from tocsin.domain.executions.since_windows import window_includes
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
@@ -63,28 +64,33 @@ def find_repeats(
     return sorted(found, key=lambda repeat: (repeat.period.key, repeat.execution.job_id))
 
 
-def select_undone(repeats: Sequence[Repeat]) -> list[Repeat]:
-    """Leave out the periods that are done or in progress, or in the window of a later repeat."""
-    windows: dict[str, Execution] = {}
+def select_undone(repeats: Sequence[Repeat], accepted_until: Millis | None) -> list[Repeat]:
+    """Leave out the periods that have a covering run, or are in the window of a later repeat."""
+    windows: dict[str, Repeat] = {}
     selected = []
     for repeat in reversed(repeats):
         run, period = repeat
         wider = windows.get(run.job_id)
         is_inside = (
-            wider is not None and not run.is_custom and window_includes(wider, period.key.time)
+            wider is not None
+            and not run.is_custom
+            and window_includes(wider.execution, period.key.time)
         )
-        if is_inside or find_covering_run(period) is not None:
+        if is_inside or find_covering_run(period, accepted_until) is not None:
             continue
         selected.append(repeat)
         if not run.is_custom and run.context is not None and run.context.since is not None:
-            windows[run.job_id] = run
+            windows[run.job_id] = repeat
     return selected[::-1]
 
 
-def find_covering_run(period: Period) -> Execution | None:
-    """Return the run because of which a bulk retry leaves a period out."""
+def find_covering_run(period: Period, accepted_until: Millis | None = None) -> Execution | None:
+    """Return the run that has done a period, is doing it, or may have done it.
+
+    Only naming the period runs it again. For ``accepted_until``, see ``Period.is_withheld``.
+    """
     is_covered = period.state in {PeriodState.DONE, PeriodState.IN_PROGRESS}
-    return period.decided_by if is_covered else None
+    return period.decided_by if is_covered or period.is_withheld(accepted_until) else None
 
 
 def find_duplicate_run(before: Execution, period: Period) -> Execution | None:

@@ -1,6 +1,6 @@
 """Warnings about the periods that a user's action repeats, cancels or leaves undone."""
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
 
 from tocsin.domain.executions.model import Execution
@@ -10,7 +10,7 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import UNSETTLED
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.state import Cause, PeriodState
 from tocsin.domain.schedule.zones import format_local_time, local_day
 
 _RUNS_READ = 20
@@ -66,15 +66,15 @@ def warn_of_change(
     return found
 
 
-def count_uncertain(periods: Iterable[Period]) -> int:
-    """Count the periods whose work may have been done."""
-    return sum(period.state is PeriodState.UNCERTAIN for period in periods)
-
-
 def warn_of_uncertain(count: int) -> list[str]:
-    """Warn that a retry or a backfill takes uncertain periods."""
-    calls = "1 call" if count == 1 else f"{count:,} calls"
-    return [f"this repeats {calls} of at_most_once jobs that may have succeeded"] if count else []
+    """Warn that a retry or a backfill leaves out uncertain periods."""
+    if not count:
+        return []
+    periods, them = ("period", "it") if count == 1 else ("periods", "them")
+    return [
+        f"this leaves out {count:,} uncertain {periods}, which may have succeeded; to run {them} "
+        "again, use the option repeat_uncertain (--repeat-uncertain)"
+    ]
 
 
 def _warn_of_new_time(old: Job, after: JobView, now: Millis) -> list[str]:

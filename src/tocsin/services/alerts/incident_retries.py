@@ -13,7 +13,7 @@ from tocsin.domain.periods.repeats import is_missed_run
 from tocsin.domain.periods.state import has_given_up
 from tocsin.services.alerts.incidents import IncidentService
 from tocsin.services.common.durations import require_duration
-from tocsin.services.common.schemas import Duration
+from tocsin.services.common.schemas import Duration, RepeatUncertain
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.executions.manual_retries import is_runnable
@@ -37,6 +37,7 @@ class IncidentRetriesIn(TypedDict, total=False):
     interval: Annotated[
         Duration, Field(description="Time between two retries; up to 1m, by default 1s.")
     ]
+    repeat_uncertain: RepeatUncertain
     dry_run: Annotated[bool | None, Field(description="Only count them.")]
 
 
@@ -82,6 +83,7 @@ class IncidentRetryService(ScopedService):
             ],
             jobs,
             latest_only=bool(fields.get("latest_only")),
+            repeat_uncertain=bool(fields.get("repeat_uncertain")),
         )
         result, _ = await self._scheduler.with_scope(self._scope).schedule(
             selection, interval=interval, dry_run=bool(fields.get("dry_run"))

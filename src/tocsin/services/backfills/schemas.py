@@ -8,6 +8,7 @@ from typing_extensions import TypedDict
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.services.common.local_times import FORMS, read_local_range
+from tocsin.services.common.schemas import RepeatUncertain
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.parameters import ParamValue
 
@@ -21,8 +22,10 @@ BackfillIn = TypedDict(
         ],
         "to": Annotated[_Bound | None, Field(description="Included too; by default now.")],
         "all": Annotated[
-            bool | None, Field(description="Also run the periods that are done, waived or unknown.")
+            bool | None,
+            Field(description="Also run the periods that are done, uncertain, waived or unknown."),
         ],
+        "repeat_uncertain": RepeatUncertain,
         "downstream": Annotated[
             bool | None,
             Field(description="Also run the jobs that wait for these periods, and theirs in turn."),

@@ -19,7 +19,7 @@ from tocsin.domain.backfills.selection import (
     select_periods,
 )
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput
-from tocsin.domain.formats import BACKFILL, REPAIR
+from tocsin.domain.formats import BACKFILL, REPAIR, REPEAT_UNCERTAIN
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
@@ -55,6 +55,11 @@ class BackfillView:
     backfill: Backfill
     children: Sequence[tuple[Job, Backfill]] = ()
 
+    @property
+    def uncertain(self) -> int:
+        """How many periods they have left out because these are uncertain."""
+        return self.backfill.uncertain + sum(child.uncertain for _, child in self.children)
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RequestedBackfill:
@@ -63,8 +68,6 @@ class RequestedBackfill:
     view: BackfillView
     replayed: bool
     """Whether an earlier request with the same idempotency key created it."""
-    uncertain: int = 0
-    """How many of its periods, and of those downstream, may have been done."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -97,7 +100,7 @@ class BackfillService(AuditedService[_Store]):
     async def preview(self, ref: str, data: object) -> Sequence[Selection]:
         """Return what ``start`` would run for the job and for those downstream, or its error."""
         view = await self._get_job(ref)
-        return await self._plan(view, validate_input(BackfillIn, data))
+        return await self._plan(view, validate_input(BackfillIn, data), self._now())
 
     async def start(self, ref: str, data: object, *, key: str | None = None) -> RequestedBackfill:
         """Store a backfill; ``key`` is an idempotency key.
@@ -111,13 +114,17 @@ class BackfillService(AuditedService[_Store]):
         keyed = IdempotencyKey.for_request(namespace, operation, key, data)
         if earlier := await self._find_earlier(keyed):
             return RequestedBackfill(view=await self._add_children(earlier[0]), replayed=True)
-        selections = await self._plan(view, fields)
-        (await UpgradeGuard.load(self._store, now)).require([BACKFILL])
+        selections = await self._plan(view, fields, now)
+        repeat_uncertain = bool(fields.get("repeat_uncertain"))
+        features = [BACKFILL, REPEAT_UNCERTAIN] if repeat_uncertain else [BACKFILL]
+        (await UpgradeGuard.load(self._store, now)).require(features)
         params = _read_params(job, fields)
         variant, repeat = params_variant(job.spec, params), bool(fields.get("all"))
         if variant and not self._scope.grant.allows(Action.TRIGGER):
             raise Forbidden("choosing params needs the permission trigger as well as retry")
-        own, *downstream = self._build(selections, now, repeat=repeat or bool(variant))
+        own, *downstream = self._build(
+            selections, now, repeat=repeat or bool(variant), repeat_uncertain=repeat_uncertain
+        )
         backfill = replace(
             own,
             job_version=job.version,  # A pause before the request does not hold it.
@@ -132,6 +139,7 @@ class BackfillService(AuditedService[_Store]):
             "to": format_instant(backfill.last),
             "all": backfill.all,
             "periods": backfill.remaining,
+            **({"repeat_uncertain": True} if repeat_uncertain else {}),
             **({"downstream": [*backfill.downstream]} if downstream else {}),
             **({"params": mask_sensitive(backfill.params)} if backfill.params else {}),
         }
@@ -142,7 +150,6 @@ class BackfillService(AuditedService[_Store]):
         return RequestedBackfill(
             view=await self._add_children(stored[0]),
             replayed=stored[0].id != backfill.id,
-            uncertain=sum(selection.uncertain for selection in selections),
         )
 
     async def preview_repair(self, ref: str, data: object) -> RequestedRepair:
@@ -271,6 +278,7 @@ class BackfillService(AuditedService[_Store]):
         now: Millis,
         *,
         repeat: bool = False,
+        repeat_uncertain: bool = False,
         repair: bool = False,
     ) -> list[Backfill]:
         """Build the backfills of jobs that are given parents first. Any pause holds them."""
@@ -290,6 +298,7 @@ class BackfillService(AuditedService[_Store]):
                 last=selection.scheduled[-1],
                 timezone=job.spec.schedule.timezone,
                 all=repeat,
+                repeat_uncertain=repeat_uncertain,
                 repair=repair,
                 upstream=tuple(ids[job_id] for job_id in selection.parent_ids),
                 downstream=tuple(follower.name for follower in followers),
@@ -300,6 +309,7 @@ class BackfillService(AuditedService[_Store]):
                 periods=pack_times(key.time for key in keys if key.is_regular or not others),
                 others=tuple(others),
                 left_out=len(selection.scheduled) - len(keys),
+                uncertain=selection.uncertain,
                 progress_at=now,
                 patience=STALL_AFTER,
                 check_at=now,
@@ -307,8 +317,8 @@ class BackfillService(AuditedService[_Store]):
             backfills.append(end_if_done(backfill, now))
         return backfills
 
-    async def _plan(self, view: JobView, fields: BackfillIn) -> list[Selection]:
-        job, schedule, now = view.job, view.job.spec.schedule, self._now()
+    async def _plan(self, view: JobView, fields: BackfillIn, now: Millis) -> list[Selection]:
+        job, schedule = view.job, view.job.spec.schedule
         _require_runnable(job)
         if schedule.is_on_demand:
             raise InvalidInput.of("from", "the job has no schedule, so it has no periods", "empty")
@@ -320,13 +330,27 @@ class BackfillService(AuditedService[_Store]):
             params_variant(job.spec, _read_params(job, fields)),
             bool(fields.get("all")),
         )
+        accepted_until = now if repeat or fields.get("repeat_uncertain") else None
 
         def select(reader: PeriodReader) -> list[Selection]:
-            own = select_periods(reader, job, scheduled, variant=variant, repeat=repeat)
+            own = select_periods(
+                reader,
+                job,
+                scheduled,
+                variant=variant,
+                repeat=repeat,
+                accepted_until=accepted_until,
+            )
             if not fields.get("downstream"):
                 return [own]
-            again, can_see = repeat or bool(variant), self._scope.can_see
-            return [own, *select_downstream(reader, own, repeat=again, can_see=can_see)]
+            downstream = select_downstream(
+                reader,
+                own,
+                repeat=repeat or bool(variant),
+                accepted_until=accepted_until,
+                can_see=self._scope.can_see,
+            )
+            return [own, *downstream]
 
         selections = await self._store.read_periods(select, now=now)
         for selection in selections:

@@ -30,3 +30,12 @@ OptionalInstant: TypeAlias = Annotated[
 # Printable, no comma (lists of tags are written with commas), no space at either end.
 TAG_PATTERN: Final = r"^[^\x00-\x20\x7f,](?:[^\x00-\x1f\x7f,]*[^\x00-\x20\x7f,])?$"
 Tag: TypeAlias = Annotated[str, Field(pattern=TAG_PATTERN, max_length=50)]
+
+
+RepeatUncertain: TypeAlias = Annotated[
+    bool | None,
+    Field(
+        description="Also run the uncertain periods: those of `at_most_once` calls that got no "
+        "response, and may have succeeded."
+    ),
+]

@@ -16,7 +16,7 @@ from tocsin.domain.periods.repeats import find_duplicate_run, is_range_lost
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.instants import read_instant
-from tocsin.services.common.schemas import Duration, OptionalInstant, Tag
+from tocsin.services.common.schemas import Duration, OptionalInstant, RepeatUncertain, Tag
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.services.executions.retry_scheduler import (
@@ -57,6 +57,7 @@ class RetriesIn(TypedDict, total=False):
     interval: Annotated[
         Duration, Field(description="Time between two retries, up to 1m; by default none.")
     ]
+    repeat_uncertain: RepeatUncertain
     dry_run: Annotated[bool | None, Field(description="Only count them.")]
 
 
@@ -79,7 +80,7 @@ class RetryService(ScopedService):
     async def retry(self, data: object) -> BulkRetryResult:
         """Retry the failed executions that match a filter, oldest first; a dry run only counts.
 
-        Periods that are done or in progress are left out, so repeating a request is safe.
+        Done, unfinished and uncertain periods are left out, so repeating a request is safe.
         Raises ``InvalidInput`` for an invalid filter, and ``NotFound`` for an unknown job.
         """
         fields = validate_input(RetriesIn, data)
@@ -87,7 +88,7 @@ class RetryService(ScopedService):
         interval = read_optional_duration(fields, "interval", 0, MAX_INTERVAL, problems)
         query = await self._build_query(fields, problems)
         result, _ = await self._scheduler.with_scope(self._scope).schedule(
-            await self._select_failures(query, paused=bool(fields.get("paused"))),
+            await self._select_failures(query, fields),
             interval=interval,
             dry_run=bool(fields.get("dry_run")),
         )
@@ -165,7 +166,8 @@ class RetryService(ScopedService):
             limit=MAX_RETRIED,
         )
 
-    async def _select_failures(self, query: ExecutionQuery, *, paused: bool) -> RetrySelection:
+    async def _select_failures(self, query: ExecutionQuery, fields: RetriesIn) -> RetrySelection:
+        paused, repeat_uncertain = bool(fields.get("paused")), bool(fields.get("repeat_uncertain"))
         executions = self._executions.with_scope(self._scope)
         failed: list[Execution] = []
         jobs: dict[str, Job] = {}
@@ -179,7 +181,9 @@ class RetryService(ScopedService):
             )
             runnable = [run for run in page.items if is_runnable(jobs.get(run.job_id))]
             failed += [run for run in runnable if not paused or _is_owed(run, jobs[run.job_id])]
-            selection = await self._scheduler.select(failed, jobs, more=cursor is not None)
+            selection = await self._scheduler.select(
+                failed, jobs, more=cursor is not None, repeat_uncertain=repeat_uncertain
+            )
             if cursor is None or seen >= most or len(selection.periods) >= MAX_RETRIED:
                 return selection
 

@@ -11,7 +11,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
-from tocsin.domain.periods.warnings import count_uncertain
+from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.executions.service import ExecutionService, RequestedExecution, RetryTiming
@@ -42,7 +42,7 @@ class BulkRetryResult:
     at_most_once: int
     """Periods of at-most-once jobs."""
     uncertain: int
-    """Those of them whose call has an unknown outcome."""
+    """Further periods, which are not retried because their call has an unknown outcome."""
     started: int = 0
     left_out: int = 0
     """Periods that cannot be retried now, usually because their job's queue is full."""
@@ -56,6 +56,10 @@ class RetrySelection:
     jobs: Mapping[str, Job]
     named: bool = False
     """Whether the user has named their execution, so that they ignore parents."""
+    accepted_until: Millis | None = None
+    """The time of the request, if it asks to repeat uncertain periods."""
+    uncertain: int = 0
+    """How many it leaves out because they are uncertain."""
     more: bool = False
     unknown: int = 0
     """Further periods, whose fire times are no longer known."""
@@ -78,17 +82,25 @@ class RetryScheduler(ScopedService):
         *,
         more: bool = False,
         latest_only: bool = False,
+        repeat_uncertain: bool = False,
     ) -> RetrySelection:
-        """Select the periods of finished executions that are neither done nor in progress."""
+        """Select the periods of finished executions that are neither done nor in progress.
+
+        Uncertain ones are only counted, unless ``repeat_uncertain`` is set.
+        """
         periods = await self._executions.find_repeats(finished, jobs)
+        accepted_until = self._now() if repeat_uncertain else None
         lost = [one for one in finished if is_range_lost(one, jobs[one.job_id])]
         if latest_only:
             latest = {one.execution.job_id: one for one in periods}
             periods, lost = [one for one in periods if one is latest[one.execution.job_id]], []
-        periods = select_undone(periods)
+        uncertain = sum(repeat.period.is_withheld(accepted_until) for repeat in periods)
+        periods = select_undone(periods, accepted_until)
         return RetrySelection(
             periods=periods[:MAX_RETRIED],
             jobs=jobs,
+            accepted_until=accepted_until,
+            uncertain=uncertain,
             more=more or len(periods) > MAX_RETRIED,
             unknown=sum(one.skipped_count or 0 for one in lost),
         )
@@ -116,22 +128,32 @@ class RetryScheduler(ScopedService):
             at_most_once=sum(
                 jobs[one].spec.delivery is DeliveryMode.AT_MOST_ONCE for one in job_ids
             ),
-            uncertain=count_uncertain(repeat.period for repeat in selection.periods),
+            uncertain=selection.uncertain,
         )
         if dry_run:
             return result, ()
         # Parents go first, or their children would count as blocked for a moment.
         depths = find_depths([jobs[job_id] for job_id in set(job_ids)])
         if interval is None:
-            added = await self._start_at_once(fitting, depths)
+            added = await self._start_at_once(selection, fitting, depths)
         else:
             fitting.sort(
                 key=lambda repeat: (repeat.period.key.time, depths[repeat.execution.job_id])
             )
-            added = await self._start_in_order(fitting, interval, keyed, named=selection.named)
-        found -= sum(one.replayed for one in added)  # A concurrent request has retried these.
+            added = await self._start_in_order(selection, fitting, interval, keyed)
+        concurrent = [retry.execution for retry in added if retry.replayed]  # Of other requests.
+        found -= len(concurrent)
+        uncertain = sum(
+            not run.live and has_unknown_outcome(jobs[run.job_id], run) for run in concurrent
+        )
         started = sum(one.execution.live and not one.replayed for one in added)
-        return replace(result, found=found, started=started, left_out=found - started), added
+        return replace(
+            result,
+            found=found,
+            started=started,
+            left_out=found - started,
+            uncertain=result.uncertain + uncertain,
+        ), added
 
     async def _limit_to_queue_space(
         self, found: Sequence[Repeat], jobs: Mapping[str, Job]
@@ -170,11 +192,10 @@ class RetryScheduler(ScopedService):
 
     async def _start_in_order(
         self,
+        selection: RetrySelection,
         periods: Iterable[Repeat],
         interval: Millis,
         keyed: IdempotencyKey | None = None,
-        *,
-        named: bool = False,
     ) -> list[RequestedExecution]:
         executions = self._executions.with_scope(self._scope)
         added = []
@@ -185,7 +206,13 @@ class RetryScheduler(ScopedService):
             due = max(due, self._now())
             slot = RetryTiming(fire_time=fire_time, due=due)
             try:
-                one = await executions.retry_period(period, named=named, keyed=keyed, slot=slot)
+                one = await executions.retry_period(
+                    period,
+                    named=selection.named,
+                    accepted_until=selection.accepted_until,
+                    keyed=keyed,
+                    slot=slot,
+                )
             except (NotFound, Conflict, Forbidden):
                 continue  # Its job was deleted or cancelled meanwhile, or starts a hidden one.
             keyed = None
@@ -195,14 +222,14 @@ class RetryScheduler(ScopedService):
         return added
 
     async def _start_at_once(
-        self, periods: Sequence[Repeat], depths: Mapping[str, int]
+        self, selection: RetrySelection, periods: Sequence[Repeat], depths: Mapping[str, int]
     ) -> list[RequestedExecution]:
         """Retry the periods, keeping the order of those that belong to the same job."""
         slots = asyncio.Semaphore(CONCURRENCY)
 
         async def run(some: Sequence[Repeat]) -> list[RequestedExecution]:
             async with slots:
-                return await self._start_in_order(some, 0)
+                return await self._start_in_order(selection, some, 0)
 
         levels: dict[int, dict[str, list[Repeat]]] = {}
         for repeat in periods:

@@ -286,14 +286,16 @@ class ExecutionService(AuditedService[_Store]):
         repeat: Repeat,
         *,
         named: bool,
+        accepted_until: Millis | None = None,
         keyed: IdempotencyKey | None = None,
         slot: RetryTiming | None = None,
     ) -> RequestedExecution:
         """Run a period again with the same input, now or in a ``slot``.
 
         The run waits for the job's parents, unless the user has ``named`` its execution. If another
-        run makes it needless, that one is returned as replayed. Raises the errors of
-        ``prepare_retry``, and ``Conflict`` if the job is cancelled.
+        run makes it needless, that one is returned as replayed; for ``accepted_until``, see
+        ``Period.is_withheld``. Raises the errors of ``prepare_retry``, and ``Conflict`` if the job
+        is cancelled.
         """
         before, job = await self.prepare_retry(repeat.execution.id)
         period = repeat.period
@@ -314,7 +316,8 @@ class ExecutionService(AuditedService[_Store]):
                 supersede_as=_superseded(await UpgradeGuard.load(self._store, now)),
             )
         else:
-            check = NamedPeriod(key=period.key, find_duplicate=find_covering_run)
+            find_duplicate = partial(find_covering_run, accepted_until=accepted_until)
+            check = NamedPeriod(key=period.key, find_duplicate=find_duplicate)
             if not before.is_custom:  # A part of its window may have been done since.
                 context = update_context(execution.context, since=None)
                 execution = replace(execution, context=context)
