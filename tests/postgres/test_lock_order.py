@@ -15,7 +15,7 @@ async def test_a_result_that_locks_incidents_early_fails_the_test(tmp_path, monk
     await drive.join(store)
     await drive.add(store, build.job())
     result = build.succeed(await drive.claim_one(store), build.NOW)
-    monkeypatch.setattr(finished_runs, "advance_windows", lambda conn, _: lock_incidents(conn))
+    monkeypatch.setattr(finished_runs, "advance_windows", lambda tx, _: lock_incidents(tx.conn))
     with pytest.raises(pytest.fail.Exception, match="health while it holds last_incident"):
         await drive.record(store, result)
     await store.close()

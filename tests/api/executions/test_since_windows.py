@@ -15,7 +15,9 @@ from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.delivery.compose import RequestComposer
 from tocsin.domain.claims.clock_rewind import plan_rewind
+from tocsin.domain.executions.model import ErrorKind, State
 from tocsin.domain.instant import format_instant
+from tocsin.domain.periods.state import PeriodState, has_unknown_outcome
 
 __all__ = ["api"]
 
@@ -65,6 +67,11 @@ class Receiver:
         self.api.clock.now = NOW + round(hours * HOUR)
         await self.start()
         return await self.finish(ok=ok)
+
+    async def lose(self, index):
+        """End a call without a response."""
+        claim, _, _ = self.running.pop(index)
+        await self.api.record(build.fail(claim, self.api.clock.now, error_kind=ErrorKind.TIMEOUT))
 
     async def trigger(self, **options):
         self.api.clock.now += 1
@@ -225,3 +232,56 @@ async def test_no_instant_is_left_out(api, seed):
     assert len(receiver.processed) >= 3
     if exact:
         assert sum(end - start for start, end in receiver.processed) == last - NOW
+
+
+async def find_newest_covered(api, *, reruns):
+    """Return the time of the newest period that is done or uncertain, by ``derive_period``.
+
+    A rerun can reopen a period, or keep it in progress, so then any of its runs counts.
+    """
+    now = api.clock.now
+    job = (await api.store.get_job("default", "job", now=now)).job
+
+    def is_covered(period):
+        if any(run.is_custom for run in period.runs):
+            return False
+        if reruns:
+            return any(
+                run.state is State.SUCCEEDED or has_unknown_outcome(job, run) for run in period.runs
+            )
+        return period.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
+
+    def read(reader):
+        periods = reader.load_periods(job, reader.find_keys(job, 0, now, limit=1_000).keys)
+        return max((key.time for key in periods if is_covered(periods[key])), default=NOW)
+
+    return await api.store.read_periods(read, now=now)
+
+
+@pytest.mark.parametrize(
+    "seed", [0, 1, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(2, 16))]
+)
+async def test_a_window_begins_at_the_newest_period_that_has_been_done_or_uncertain(api, seed):
+    """The stored start only remembers the states of periods, which retention deletes."""
+    rng, reruns = random.Random(seed), seed % 2
+    policies = {
+        "overlap": rng.choice(["skip", "queue", "allow"]),
+        "delivery": "at_least_once" if seed % 3 == 2 else "at_most_once",
+    }
+    await api.create(name="job", **WINDOWED | policies)
+    receiver, newest, compared = Receiver(api), NOW, 0
+    for _ in range(40):
+        api.clock.now += rng.choice([MINUTE, HOUR - api.clock.now % HOUR])
+        await make_trouble(receiver, rng, reruns=reruns)
+        known = len(receiver.running)
+        await receiver.start()
+        for claim, (start, end), _ in receiver.running[known:]:
+            if claim.execution.original_fire_time is None:
+                assert start == min(newest, end)
+                compared += 1
+        while receiver.running and rng.random() < 0.7:
+            index, result = rng.randrange(len(receiver.running)), rng.randrange(4)
+            await (receiver.finish(index, ok=result > 1) if result else receiver.lose(index))
+            newest = max(newest, await find_newest_covered(api, reruns=reruns))
+    assert compared >= 3
+    assert newest > NOW

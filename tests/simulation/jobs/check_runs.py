@@ -11,6 +11,8 @@ from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.jobs.days import keeps_due_runs, runs_on_day_of
 from tests.simulation.jobs.history import INSTANT, instant, revision, seconds
 
+NO_RESPONSE = {"timeout", "connection", "protocol", "cancelled", "lost", "runner_lost"}
+
 
 def check_runs(history, require):
     for job in history.jobs.values():
@@ -63,12 +65,23 @@ def _check_periods(history, job, require):
             require("period has two runs", len(covering) < 2, period, job, *covering)
 
 
+def _may_be_done(job, run):
+    """Whether a run succeeded, or was an ``at_most_once`` call that got no response."""
+    if run.state == "succeeded":
+        return True
+    definitions = job.definition.during(run.ended - INSTANT, run.ended + INSTANT)
+    if not any((found or {}).get("delivery") == "at_most_once" for found in definitions):
+        return False
+    was_aborted = run.state == "cancelled" and run.reason in {"requested", "replaced"}
+    return run.listed["error_kind"] in NO_RESPONSE or (was_aborted and bool(run.calls))
+
+
 def _check_windows(job, require):
-    """A window begins no later than the time that earlier successes had reached."""
+    """A window begins no later than the time that earlier runs have, or may have, done."""
     created = job.definition.changes[1][0]
     for run in job.runs:
         if run.scheduled and "since" in run.listed:
-            done = (one for one in job.runs if one.state == "succeeded" and one.ended <= run.ended)
+            done = (one for one in job.runs if _may_be_done(job, one) and one.ended <= run.ended)
             reached = max([created, *(one.period for one in done if one is not run)])
             since = instant(run.listed["since"])
             require("gap between windows", since <= reached + INSTANT, run.ended, job, run)

@@ -3,6 +3,8 @@
 import asyncio
 from itertools import pairwise
 
+import pytest
+
 from tests.simulation.alerts.clock import from_rfc3339
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP, short
@@ -12,6 +14,7 @@ NIGHTLY = "0 1 * * *"
 NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00"]
 NIGHT = NIGHTS[0]
 WINDOW = "?since={{ since }}"
+ONCE = {"delivery": "at_most_once"}
 CUSTOMER = {"customer": {"default": "all"}}
 
 
@@ -111,3 +114,76 @@ async def test_a_window_of_the_released_version_does_the_periods_inside_it(site,
         await site.visit(*NIGHTS[:2])
     await site.repair("load")
     _assert_no_time_is_loaded_twice(site, "sync")
+
+
+async def _lose_a_long_window(site):
+    """Only the second of three nights succeeds, without a response, and includes the first."""
+    await site.add_job("pay", NIGHTLY, query=WINDOW, **ONCE)
+    site.failures["pay"] = 1
+    await site.visit(NIGHT)
+    await site.lose_response("pay", NIGHTS[1])
+    site.failures["pay"] = 1
+    await site.visit(NIGHTS[2])
+
+
+@pytest.mark.parametrize("remedy", ["bulk", "incident", "backfill", "repair", "next run"])
+@story
+async def test_no_window_repeats_that_of_an_uncertain_call(site, remedy):
+    await _lose_a_long_window(site)
+    await {
+        "bulk": site.retry_all,
+        "incident": site.retry_incident,
+        "backfill": lambda: site.backfill("pay", NIGHT, NIGHTS[2]),
+        "repair": lambda: site.repair("pay"),
+        "next run": lambda: site.visit("01-15T01:00"),
+    }[remedy]()
+    _assert_no_time_is_loaded_twice(site, "pay")
+    states = await site.states("pay")
+    assert [states[night] for night in NIGHTS] == ["uncertain", "uncertain", "done"]
+
+
+@pytest.mark.parametrize("remedy", ["bulk", "bulk after --for", "backfill", "advice"])
+@story
+async def test_a_requested_repeat_does_the_whole_uncertain_window_once(site, remedy):
+    await _lose_a_long_window(site)
+    site.received.clear()
+    if remedy == "bulk after --for":
+        await site.trigger("pay", "2027-01-12")
+    if remedy == "backfill":
+        await site.backfill("pay", NIGHT, NIGHTS[2], repeat_uncertain=True)
+    elif remedy == "advice":
+        call = (await site.executions("pay"))[1]["id"]
+        remaining = (await site.repair("pay"))["remaining"]
+        assert [f"executions retry {call}" in left["advice"] for left in remaining] == [True] * 2
+        await site.act(f"/executions/{call}/retry")
+    else:
+        await site.act(
+            "/executions:retry", {"since": "2027-01-12T00:00:00Z", "repeat_uncertain": True}
+        )
+    windows = _windows(site, "pay")
+    assert [start for start, _ in windows] == ["01-11T01:00", *(end for _, end in windows[:-1])]
+    assert await site.states("pay") == dict.fromkeys(NIGHTS, "done")
+
+
+@story
+async def test_a_run_does_not_repeat_the_window_of_the_call_that_it_replaces(site):
+    await site.add_job("pay", "* * * * *", query=WINDOW, overlap="replace", **ONCE)
+    await site.go("01-12T00:00:45")
+    site.slow.add("pay")
+    await site.trigger("pay")
+    assert site.called() == ["pay"] * 2
+    _assert_no_time_is_loaded_twice(site, "pay")
+
+
+@pytest.mark.parametrize("state", ["done", "uncertain"])
+@story
+async def test_the_first_window_of_an_existing_job_begins_after_a_retried_period(site, state):
+    await site.add_job("sync", NIGHTLY, **ONCE)
+    await site.visit(NIGHT)
+    site.failures["sync"] = 1
+    await site.visit(NIGHTS[1])
+    await (site.retry_all() if state == "done" else site.abort("sync", {"fire_time": "2027-01-13"}))
+    site.received.clear()
+    await site.edit("sync", target=site.definition("sync", query=WINDOW)["target"])
+    await site.visit(NIGHTS[2])
+    assert _windows(site, "sync") == [(NIGHTS[1], NIGHTS[2])]

@@ -110,7 +110,7 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
       }}
     >
       <div>
-        Runs the past periods that are not done, waived or in progress: one at a time, oldest first,
+        Runs the past periods that are not done, uncertain, waived or in progress: one at a time, oldest first,
         between the scheduled runs. Both days are included, in the time zone {zone}.
       </div>
       <Group grow>

@@ -13,6 +13,7 @@ from tocsin.domain.dependencies.pairing import find_standby_time
 from tocsin.domain.dependencies.waits import name_parents
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.since_windows import find_window
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
@@ -253,6 +254,8 @@ def _describe_block(node: _Node, need: Need) -> str:
 
 
 def _how_to_run(job: Job, period: Period) -> str:
+    if (call := period.uncertain_call) and find_window(call):  # Only a retry keeps the window.
+        return f"run `tocsin executions retry {call.id}`"
     if period.key.is_regular or not period.runs:
         time = format_local_time(period.key.time, job.spec.schedule.timezone)
         return f"run `tocsin jobs trigger {job.name} --for {time}`"

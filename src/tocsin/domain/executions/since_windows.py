@@ -1,14 +1,15 @@
 """Windows: the time from ``{{ since }}`` to ``{{ fire_time }}`` that a run is to process.
 
-A job stores the instant up to which its successful runs have *covered* all time. A run's window
-begins there, so a run that fails or never starts leaves its time to the next one.
+A job stores the instant up to which its runs have *covered* all time, because they succeeded or
+must not be repeated. A run's window begins there, so a run that fails or never starts leaves its
+time to the next one.
 """
 
 from contextlib import suppress
 
 from msgspec.structs import replace
 
-from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Job
@@ -67,12 +68,10 @@ def _time_before(schedule: Schedule, end: Millis) -> Millis | None:
     return None
 
 
-def covered_window(execution: Execution) -> tuple[Millis, Millis] | None:
-    """Return the window that a finished execution has processed for its whole job, if any."""
-    context = execution.context or NO_CONTEXT
-    if execution.state is not State.SUCCEEDED or context.since is None or context.partial:
-        return None
-    return context.since, execution.logical_time
+def find_window(run: Execution) -> tuple[Millis, Millis] | None:
+    """Return the time for which a run does its job's usual work, if it has a window."""
+    since = None if run.context is None else run.context.since
+    return None if since is None or run.is_custom else (since, run.logical_time)
 
 
 def window_includes(run: Execution, time: Millis, *, was_released: bool = False) -> bool:
@@ -80,8 +79,8 @@ def window_includes(run: Execution, time: Millis, *, was_released: bool = False)
 
     Windows before format 5 did not check parents. They include a period that ``was_released``.
     """
-    context = run.context or NO_CONTEXT
-    if context.since is None or run.is_custom or not context.since < time <= run.logical_time:
+    context, window = run.context or NO_CONTEXT, find_window(run)
+    if window is None or not window[0] < time <= window[1]:
         return False
     if context.covers is None:
         return context.wait is None or was_released

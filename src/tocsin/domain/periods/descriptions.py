@@ -50,6 +50,8 @@ def describe_period(period: Period) -> str:
         return f"Its run gave up waiting for {describe_unmet(wait)}."
     if reason is Cause.WINDOW:
         return f"The window of a later run {'included' if is_done else 'includes'} it."
+    if reason is Cause.UNCONFIRMED and run not in period.runs:
+        return "The window of a later call included it, but that call's outcome is unknown."
     if reason is Cause.STANDBY:
         return "A standby succeeded." if is_done else "A standby has not finished."
     if reason is Cause.FAILED:

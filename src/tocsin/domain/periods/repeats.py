@@ -12,7 +12,7 @@ from tocsin.domain.executions.run_context import (
     update_context,
     with_nominal_time,
 )
-from tocsin.domain.executions.since_windows import window_includes
+from tocsin.domain.executions.since_windows import find_window, window_includes
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
@@ -75,11 +75,13 @@ def select_undone(repeats: Sequence[Repeat], accepted_until: Millis | None) -> l
             wider is not None
             and not run.is_custom
             and window_includes(wider.execution, period.key.time)
+            # The retry of an open period begins after the uncertain ones.
+            and (wider.period.uncertain_call is None) == (period.uncertain_call is None)
         )
         if is_inside or find_covering_run(period, accepted_until) is not None:
             continue
         selected.append(repeat)
-        if not run.is_custom and run.context is not None and run.context.since is not None:
+        if find_window(run) is not None:
             windows[run.job_id] = repeat
     return selected[::-1]
 

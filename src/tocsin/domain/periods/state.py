@@ -50,7 +50,7 @@ class Evidence(Value, frozen=True, kw_only=True):
     runs: Sequence[Execution] = ()
     """Its own executions, and a skipped range that includes it."""
     windows: Sequence[Execution] = ()
-    """The unfinished and successful runs of other periods whose windows include it."""
+    """The unfinished, successful and uncertain runs of other periods whose windows include it."""
     unplanned: bool = False
     """Whether the schedule has yet to create its run."""
     expired: bool = False
@@ -105,7 +105,7 @@ class Period(Value, frozen=True, kw_only=True):
         return next((context.origin for context in contexts if context and context.origin), None)
 
 
-_NO_RESPONSE = frozenset(
+NO_RESPONSE = frozenset(
     {
         ErrorKind.TIMEOUT,
         ErrorKind.CONNECTION,
@@ -115,6 +115,8 @@ _NO_RESPONSE = frozenset(
         ErrorKind.RUNNER_LOST,
     }
 )
+ABORTS = frozenset({Reason.REQUESTED, Reason.REPLACED})
+"""The reasons for which a call in progress is cancelled."""
 
 
 def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
@@ -135,7 +137,7 @@ def _find_state(
             return PeriodState.WAIVED, Reason.REQUESTED, None
         return PeriodState.IN_PROGRESS, Cause.EXPECTED, None
 
-    ended = [*runs, *(run for run in evidence.windows if not run.live)]
+    ended = [*runs, *(run for run in evidence.windows if run.state is State.SUCCEEDED)]
     ended.sort(key=_creation_order, reverse=True)
     success = next((run for run in ended if run.state is State.SUCCEEDED), None)
     later = ended if success is None else ended[: ended.index(success)]
@@ -154,8 +156,9 @@ def _find_undone_state(
     evidence: Evidence,
 ) -> tuple[PeriodState, Cause | Reason, Execution | None]:
     """``later`` are the runs since the last success, newest first."""
-    if doubtful := next((run for run in later if has_unknown_outcome(job, run)), None):
-        return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, doubtful
+    windows = (run for run in evidence.windows if run.state is not State.SUCCEEDED)
+    if calls := [run for run in (*later, *windows) if has_unknown_outcome(job, run)]:
+        return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, max(calls, key=_creation_order)
 
     # Without its first run, only a failure proves that no deleted success still counts.
     is_complete = not evidence.expired or any(run.original_fire_time is None for run in runs)
@@ -208,7 +211,7 @@ def has_unknown_outcome(job: Job, run: Execution) -> bool:
     """Whether a call that must not be repeated may have done its work."""
     if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE:
         return False
-    if run.reason in {Reason.REQUESTED, Reason.REPLACED} and run.owner is not None:
+    if run.reason in ABORTS and run.owner is not None:
         return True  # It was aborted, and its attempt may not be stored.
     last = run.attempts[-1] if run.attempts else None
-    return last is not None and last.started and last.sent and last.error_kind in _NO_RESPONSE
+    return last is not None and last.started and last.sent and last.error_kind in NO_RESPONSE

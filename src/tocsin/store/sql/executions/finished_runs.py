@@ -56,7 +56,7 @@ def record_outcomes(
     if ended.reruns:
         record_backfill_results(tx, ended.reruns)
     _add_minute_counts(tx, ended, node)
-    advance_windows(conn, runs)
+    advance_windows(tx, runs)
     shorten_gaps(conn, runs, now)
     append_results(conn, tx.statements, runs, cached)
     trouble = find_any_trouble(conn) if ended.results else AnyTrouble()

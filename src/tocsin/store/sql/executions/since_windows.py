@@ -6,13 +6,16 @@ from sqlalchemy import Connection, bindparam, select, update
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import context_to_text
-from tocsin.domain.executions.since_windows import bind_context, covered_window, first_window_start
+from tocsin.domain.executions.since_windows import bind_context, find_window, first_window_start
 from tocsin.domain.instant import Millis
-from tocsin.domain.periods.windows import bind_covered_periods
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import has_unknown_outcome
+from tocsin.domain.periods.windows import bind_covered_periods, find_first_start
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.tables import executions, job_windows
 from tocsin.store.sql.periods.reader import read_periods_in
 
@@ -51,7 +54,7 @@ def bind_claims(tx: Transaction, claims: list[Claim], now: Millis) -> list[Claim
     if not windowed and not any(claim.job.spec.params for claim in claims):
         return claims
     conn, reader = tx.conn, read_periods_in(tx, now)
-    covered = _load_covered(conn, windowed)
+    covered = _load_covered(conn, reader, windowed)
     bound, rows = [], []
     for claim in claims:
         run = bind_context(claim.execution, claim.job, covered.get(claim.job.id))
@@ -65,8 +68,10 @@ def bind_claims(tx: Transaction, claims: list[Claim], now: Millis) -> list[Claim
     return bound
 
 
-def _load_covered(conn: Connection, claims: dict[str, Claim]) -> dict[str, Millis]:
-    """Return how far each job is covered: at first, to its last scheduled success, if any."""
+def _load_covered(
+    conn: Connection, reader: PeriodReader, claims: dict[str, Claim]
+) -> dict[str, Millis]:
+    """Return how far each job is covered: at first, to its newest done or uncertain period."""
     covered: dict[str, Millis] = {
         row.job_id: row.covered_until
         for ids in sorted_chunks(claims)
@@ -77,19 +82,28 @@ def _load_covered(conn: Connection, claims: dict[str, Claim]) -> dict[str, Milli
         claim = claims[job_id]
         before = min_id_at_time(claim.execution.fire_time)
         last = conn.scalar(_LAST_SUCCESS, {"job": job_id, "before": before})
-        covered[job_id] = first_window_start(claim.job) if last is None else last
+        floor = first_window_start(claim.job) if last is None else last
+        covered[job_id] = find_first_start(reader, claim.job, floor, claim.execution.fire_time)
     insert_new_rows(
         conn, job_windows, [{"job_id": one, "covered_until": covered[one]} for one in new]
     )
     return covered
 
 
-def advance_windows(conn: Connection, results: Sequence[Execution]) -> None:
-    """Extend the time that each job has covered by the adjoining windows that succeeded."""
+def advance_windows(tx: Transaction, results: Sequence[Execution]) -> None:
+    """Extend the time that each job has covered by the adjoining windows that may be done."""
+    found = [
+        (run, window) for run in results if run.context is not None and (window := find_window(run))
+    ]
+    if not found:
+        return
+    unsuccessful = {run.job_id for run, _ in found if run.state is not State.SUCCEEDED}
+    jobs = load_job_outlines(tx.conn, tx.statements, tx.cache, unsuccessful) if unsuccessful else {}
     windows = sorted(
-        (one.job_id, *window)
-        for one in results
-        if one.context is not None and (window := covered_window(one))
+        (run.job_id, *window)
+        for run, window in found
+        if run.state is State.SUCCEEDED
+        or (run.job_id in jobs and has_unknown_outcome(jobs[run.job_id], run))
     )
     if windows:
-        conn.execute(_ADVANCE, [{"job": job, "since": a, "until": b} for job, a, b in windows])
+        tx.conn.execute(_ADVANCE, [{"job": job, "since": a, "until": b} for job, a, b in windows])

@@ -93,7 +93,7 @@ def _add_windows(
         for key in keys
         if key.is_regular or not (key.variant or any(run.is_custom for run in evidence[key].runs))
     ]
-    windows = load_windows(conn, job.id, [key.time for key in usual])
+    windows = load_windows(conn, job, [key.time for key in usual])
     ends = [run.logical_time for run in windows]
     for key in usual:
         start = bisect_left(ends, key.time)

@@ -21,7 +21,9 @@ from sqlalchemy import (
 
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.state import ABORTS, NO_RESPONSE, has_unknown_outcome
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, min_id_at_time, sorted_chunks
@@ -31,6 +33,9 @@ from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, execut
 
 WINDOWS_READ = 20
 """How many later successes are searched for a window that includes a period."""
+
+UNCONFIRMED_READ = 1_000
+"""Likewise, the calls without a response. In an outage, most of them were never sent."""
 
 NEWEST_READ = 10
 
@@ -65,15 +70,17 @@ _FIRST_RUNS = _IN_RANGE.where(_run.original_fire_time.is_(None))
 _RERUNS_IN_RANGE = _RERUNS.where(
     _run.original_fire_time.between(bindparam("first"), bindparam("last"))
 )
-_MAY_COVER = (
-    or_(_SUCCEEDED, text(LIVE)),
-    _run.context.is_not(None),
-    ~json_equals(_run.context, "partial", value=True),
-)
+_MAY_HAVE_WINDOW = _run.context.is_not(None), ~json_equals(_run.context, "partial", value=True)
 _WINDOWS = (
-    _FIRST_RUNS.where(*_MAY_COVER).order_by(_run.id).limit(WINDOWS_READ),
-    _RERUNS_IN_RANGE.where(*_MAY_COVER).order_by(_run.original_fire_time).limit(WINDOWS_READ),
+    _FIRST_RUNS.where(*_MAY_HAVE_WINDOW).order_by(_run.id).limit(_LIMIT),
+    _RERUNS_IN_RANGE.where(*_MAY_HAVE_WINDOW).order_by(_run.original_fire_time).limit(_LIMIT),
 )
+_COVERING = [query.where(or_(_SUCCEEDED, text(LIVE))) for query in _WINDOWS]
+_HAS_NO_RESPONSE = or_(
+    _run.error_kind.in_(sorted(kind.value for kind in NO_RESPONSE)),
+    _run.reason.in_(sorted(reason.value for reason in ABORTS)),
+)
+_UNCONFIRMED = [query.where(text(UNSUCCESSFUL), _HAS_NO_RESPONSE) for query in _WINDOWS]
 _SCHEDULED = _IN_RANGE.where(_IS_SCHEDULED).order_by(_run.id).limit(_LIMIT)
 _NEWEST_SUCCESSES = _IN_RANGE.where(_SUCCEEDED).order_by(_run.id.desc()).limit(NEWEST_READ)
 _NEWEST_STARTED = (
@@ -157,20 +164,30 @@ def load_newest_runs(
     return found, first
 
 
-def load_windows(conn: Connection, job_id: str, times: Sequence[Millis]) -> list[Execution]:
-    """Load the unfinished and successful runs that follow ascending times most closely."""
+def load_windows(conn: Connection, job: Job, times: Sequence[Millis]) -> list[Execution]:
+    """Load the unfinished, successful and uncertain runs that follow ascending times closely."""
+    found = _load_following(conn, _COVERING, job.id, times, WINDOWS_READ)
+    if job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
+        calls = _load_following(conn, _UNCONFIRMED, job.id, times, UNCONFIRMED_READ)
+        found += (run for run in calls if has_unknown_outcome(job, run))
+    return sorted(found, key=lambda run: run.logical_time)
+
+
+def _load_following(
+    conn: Connection, queries: Iterable[Any], job_id: str, times: Sequence[Millis], limit: int
+) -> list[Execution]:
     found: dict[str, Execution] = {}
-    for query in _WINDOWS:
+    for query in queries:
         reached = 0
         for time in times:
             if time < reached:
                 continue
-            runs = _fetch(conn, query, job_id, time)
+            runs = _fetch(conn, query, job_id, time, limit=limit)
             found.update((run.id, run) for run in runs)
-            if len(runs) < WINDOWS_READ:
+            if len(runs) < limit:
                 break
-            reached = runs[WINDOWS_READ // 2].logical_time
-    return sorted(found.values(), key=lambda run: run.logical_time)
+            reached = runs[limit // 2].logical_time
+    return list(found.values())
 
 
 def load_skipped_ranges(
