@@ -1,6 +1,6 @@
 """What a batch of finished runs means for their jobs."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 
 from tocsin.domain.alerts.job_deadlines import needs_deadline
@@ -86,10 +86,15 @@ class Outcomes:
 class Streaks:
     """What a batch of results does to each job's consecutive failures.
 
-    A success counts only if it is for the job's latest failed period or a later one.
+    A success counts only if it ``makes_up_for`` the job's failures, including the ``earlier`` ones.
     """
 
-    def __init__(self, results: Sequence[Execution], failed_periods: dict[str, Millis]) -> None:
+    def __init__(
+        self,
+        results: Sequence[Execution],
+        earlier: Mapping[str, Sequence[Execution]],
+        makes_up_for: Callable[[Execution, Sequence[Execution]], bool],
+    ) -> None:
         self.last: dict[str, Execution] = {}
         self.failures: dict[str, int] = {}
         self.failing_since: dict[str, Millis] = {}
@@ -98,16 +103,17 @@ class Streaks:
         self.transient: list[Signal] = []
         """Failures that a success in the same batch has ended."""
         last, failures = self.last, self.failures
+        failed = {job_id: list(runs) for job_id, runs in earlier.items()}
         for result in results:
             job_id = result.job_id
             if result.state is _FAILED:
                 self._add_failure(result)
-                failed_periods[job_id] = max(result.logical_time, failed_periods.get(job_id, 0))
+                failed.setdefault(job_id, []).append(result)
                 continue
-            if job_id in failed_periods:
-                if result.logical_time < failed_periods[job_id]:
+            if job_id in failed:
+                if failed[job_id] and not makes_up_for(result, failed[job_id]):
                     continue
-                del failed_periods[job_id]
+                del failed[job_id]
                 if count := failures.pop(job_id, 0):
                     since = self.failing_since[job_id]
                     self.transient.append(failure_signal(last[job_id], count=count, since=since))

@@ -9,18 +9,21 @@ from collections.abc import Sequence
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import PeriodState
 
 OVERLAP_SKIPS = frozenset({Reason.OVERLAP, Reason.QUEUE_FULL})
 
 
-def list_undone(reader: PeriodReader, job: Job, failures: Sequence[Execution]) -> list[PeriodKey]:
-    """Return the periods of a job's failed runs that no other run has done."""
-    keys = reader.find_periods_of(job, failures)
-    periods = reader.load_periods(job, {keys[run.id] for run in failures})
-    return [key for key, period in periods.items() if period.state is not PeriodState.DONE]
+def makes_up_for(
+    reader: PeriodReader, job: Job, success: Execution, failures: Sequence[Execution]
+) -> bool:
+    """Whether each of a job's failed runs is for a success's period, an earlier or a done one."""
+    keys = reader.find_periods_of(job, [success, *failures])
+    later = {keys[run.id] for run in failures if keys[run.id].time > keys[success.id].time}
+    return all(
+        period.state is PeriodState.DONE for period in reader.load_periods(job, later).values()
+    )
 
 
 def backfill_counts(

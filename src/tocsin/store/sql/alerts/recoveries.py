@@ -15,7 +15,7 @@ from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.recovery import backfill_counts, list_undone, stands_for
+from tocsin.domain.periods.recovery import backfill_counts, makes_up_for, stands_for
 from tocsin.store.sql.alerts.job_activity import RECENT, load_activities
 from tocsin.store.sql.alerts.job_deadlines import (
     add_lost_periods,
@@ -116,10 +116,21 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     ]
 
 
-def load_failed_periods(tx: Transaction, results: Sequence[Execution]) -> dict[str, Millis]:
-    """For failing jobs with a success in ``results``, return their latest failed, undone period.
+def success_makes_up_for(
+    tx: Transaction, success: Execution, failures: Sequence[Execution]
+) -> bool:
+    """Whether a success ends its job's consecutive failures."""
+    job = _load_job(tx, success.job_id)
+    reader = read_periods_in(tx, success.finished_at or success.due)
+    return job is None or makes_up_for(reader, job, success, failures)
 
-    It is 0 if no success is for an earlier one. Failures in ``results`` are not considered.
+
+def load_earlier_failures(
+    tx: Transaction, results: Sequence[Execution]
+) -> dict[str, list[Execution]]:
+    """For failing jobs with a success in ``results``, load the failures that may outlast it.
+
+    Those in ``results`` are left out.
     """
     succeeded = (run.job_id for run in results if run.state is State.SUCCEEDED)
     failing = {
@@ -131,16 +142,13 @@ def load_failed_periods(tx: Transaction, results: Sequence[Execution]) -> dict[s
     for run in results if failing else ():
         if run.job_id in failing:
             by_job[run.job_id].append(run)
-    found = dict.fromkeys(by_job, 0)
+    found = {}
     for job_id, own in by_job.items():
         first = min(run.logical_time for run in own) + 1
         now = max(run.finished_at or 0 for run in own)
-        failures = _load_failures(
+        found[job_id] = _load_failures(
             tx.conn, job_id, failing[job_id], first=first, last=now, besides=own
         )
-        if failures and (job := _load_job(tx, job_id)):
-            undone = list_undone(read_periods_in(tx, now), job, failures)
-            found[job_id] = max((key.time for key in undone), default=0)
     return found
 
 

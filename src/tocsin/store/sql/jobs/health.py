@@ -1,6 +1,7 @@
 """What finished runs do to the health and deadlines of their jobs."""
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 
 from sqlalchemy import Connection, select
 
@@ -20,9 +21,10 @@ from tocsin.store.sql.alerts.job_deadlines import add_lost_periods
 from tocsin.store.sql.alerts.recoveries import (
     end_alerts_of_waits,
     find_still_overdue,
-    load_failed_periods,
+    load_earlier_failures,
     omit_custom_successes,
     settle_lost_periods,
+    success_makes_up_for,
 )
 from tocsin.store.sql.alerts.signals import (
     AnyTrouble,
@@ -64,8 +66,8 @@ def _record_results(
 ) -> list[Signal]:
     """Update job health, and return alert events for failures, delays and recoveries."""
     conn = tx.conn
-    failed_periods = load_failed_periods(tx, results) if trouble.failing else {}
-    streaks = Streaks(results, dict(failed_periods))
+    failing = load_earlier_failures(tx, results) if trouble.failing else {}
+    streaks = Streaks(results, failing, partial(success_makes_up_for, tx))
     last, failures = streaks.last, streaks.failures
     for ended, counts in ((streaks.reset_by, {}), (last, failures)):
         if ended:
@@ -80,7 +82,7 @@ def _record_results(
         for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
     ]
     delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
-    if trouble.down or trouble.deadlines or failed_periods or streaks.transient:
+    if trouble.down or trouble.deadlines or failing or streaks.transient:
         # After the writes above, which may have waited for a sweep that opened an incident.
         succeeded = last.keys() - failures.keys()
         down = find_alerting_subjects(conn, succeeded)
