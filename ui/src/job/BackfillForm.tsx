@@ -110,8 +110,8 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
       }}
     >
       <div>
-        Runs the past periods that are not done, uncertain, waived or in progress: one at a time, oldest first,
-        between the scheduled runs. Both days are included, in the time zone {zone}.
+        Runs the past periods that are not done, uncertain, waived or in progress: one at a time,
+        oldest first, between the scheduled runs. Both days are included, in the time zone {zone}.
       </div>
       <Group grow>
         <TextInput
