@@ -15,8 +15,8 @@ from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.executions.descriptions import load_job_outlines
 from tocsin.store.sql.executions.tables import executions, job_windows
+from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.periods.reader import read_periods_in
 
 _covered, _run = job_windows.c.covered_until, executions.c
@@ -98,7 +98,7 @@ def advance_windows(tx: Transaction, results: Sequence[Execution]) -> None:
     if not found:
         return
     unsuccessful = {run.job_id for run, _ in found if run.state is not State.SUCCEEDED}
-    jobs = load_job_outlines(tx.conn, tx.statements, tx.cache, unsuccessful) if unsuccessful else {}
+    jobs = load_outlines(tx.conn, tx.cache, unsuccessful) if unsuccessful else {}
     windows = sorted(
         (run.job_id, *window)
         for run, window in found
