@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from sqlalchemy import Engine, event
 
-from tests.api.resources.plans import API
+from tests.api.resources.plans import API, WEBHOOK
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.alerts import policies
 
@@ -67,3 +67,29 @@ async def test_a_calendars_silences_are_written_with_one_statement(api):
     finally:
         event.remove(Engine, "before_cursor_execute", count)
     assert len(updates) == 1
+
+
+@pytest.mark.parametrize("store", ["sqlite", "postgres"], indirect=True)
+async def test_of_a_large_policy_only_changes_are_read_and_none_is_missed(api, monkeypatch):
+    monkeypatch.setattr(policies, "_latest", {})
+    names = [f"{number}{'x' * 90}*" for number in range(100)]
+    await api.ask("PUT", f"{API}/rules/large", status=201, json={"when": {"names": names}})
+    await api.store.refresh_policies()
+    first = await api.store.refresh_policies()
+    assert (await api.store.refresh_policies())["default"] is first["default"]
+    nightly = {"recurring": {"cron": "0 3 * * *", "calendar": "office"}, "duration": "1h"}
+    for method, path, body in (
+        ("PUT", "calendars/office", {}),
+        ("PUT", "silences/a", nightly),
+        ("PUT", "rules/a", {}),
+        ("PUT", "channels/a", WEBHOOK),
+        ("PUT", "calendars/office", {"closed": ["2031-01-02"]}),
+        ("PUT", "rules/a", {"enabled": False}),
+        ("PUT", "rules/a", {"severity": "info"}),
+        ("DELETE", "silences/a", None),
+    ):
+        assert (await api.client.request(method, f"{API}/{path}", json=body)).is_success
+        updated = await api.store.refresh_policies()
+        with monkeypatch.context() as fresh:
+            fresh.setattr(policies, "_latest", {})
+            assert updated == await api.store.refresh_policies()

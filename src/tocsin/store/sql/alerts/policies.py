@@ -1,11 +1,11 @@
 """Loading of alert policies from rules, silences and channels."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 import structlog
-from sqlalchemy import Connection, bindparam, select
+from sqlalchemy import Connection, Text, bindparam, cast, func, select
 from typing_extensions import override
 
 from tocsin.domain.alerts.board import DailyWindow
@@ -21,6 +21,7 @@ from tocsin.domain.alerts.rules_and_silences import (
 from tocsin.domain.alerts.selectors import MatchBudget
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import UNREADABLE, load_json, sanitize_text
 from tocsin.store.sql.resources.large_documents import load_record
 from tocsin.store.sql.resources.tables import documents
@@ -30,21 +31,26 @@ log = structlog.stdlib.get_logger("tocsin.store")
 _KINDS = (DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE, DocumentKind.BOARD)
 _IN_POLICY = documents.c.kind.in_([kind.value for kind in _KINDS])
 _NAMESPACES = select(documents.c.namespace).where(_IN_POLICY).distinct()
-_OF_NAMESPACE = (
-    select(documents.c.kind, documents.c.name, documents.c.enabled, documents.c.data)
-    .where(_IN_POLICY, documents.c.namespace == bindparam("space"))
-    .order_by(documents.c.kind, documents.c.name)
+_IN_NAMESPACE = documents.c.namespace == bindparam("space")
+_OF_NAMESPACE = select(
+    documents.c.kind, documents.c.name, documents.c.enabled, documents.c.data
+).where(_IN_POLICY, _IN_NAMESPACE)
+_BY_NAMES = _OF_NAMESPACE.where(documents.c.name.in_(bindparam("names", expanding=True)))
+_STAMP = (documents.c.kind + " " + documents.c.name + " ").concat(
+    cast(documents.c.version, Text) + "@" + cast(documents.c.updated_at, Text)
+)
+# One row, because SQLite's driver waits for the interpreter again after each.
+_STAMPS = select(func.aggregate_strings(_STAMP, ",")).where(
+    documents.c.kind.in_([kind.value for kind in (*_KINDS, DocumentKind.CALENDAR)]), _IN_NAMESPACE
 )
 
 
 class _Loaded(NamedTuple):
     policy: AlertPolicy
-    parts: dict[tuple[str, str, int], Any]
-    """The decoded documents, by kind, name and the hash of their JSON.
-
-    A version would not do: a calendar's edit changes silences without one, and a name can be
-    reused.
-    """
+    parts: dict[tuple[str, str], tuple[int, Any]]
+    """The hash of each document's JSON and what it was decoded to, by kind and name."""
+    stamps: frozenset[str] | None
+    """For a large policy, the kind, name, version and time of its documents and of calendars."""
 
 
 _latest: dict[str, _Loaded] = {}
@@ -96,34 +102,58 @@ def loaded_policies() -> list[AlertPolicy]:
 
 def _load_policy(conn: Connection, namespace: str) -> AlertPolicy | None:
     """Build a policy from its documents, skipping bad ones so that they cannot block all alerts."""
-    previous, before = _latest.get(namespace, (None, {}))
-    decoded = {}
-    by_kind: dict[str, list[Any]] = defaultdict(list)
-    for kind, name, enabled, data in conn.execute(
-        _OF_NAMESPACE, {"space": sanitize_text(namespace)}
-    ):
-        parts = by_kind[kind]
+    before, space = _latest.get(namespace), {"space": sanitize_text(namespace)}
+    known, stamps = {} if before is None else before.parts, None
+    if before is not None and not before.policy.selectors.is_small:
+        # It may have 20 MB, so only what has changed is read.
+        stamps = frozenset(filter(None, (conn.scalar(_STAMPS, space) or "").split(",")))
+    if before is None or before.stamps is None or stamps is None:
+        rows, parts = conn.execute(_OF_NAMESPACE, space).all(), {}
+    elif changed := _find_changed_names(before.policy, stamps ^ before.stamps):
+        chunks = sorted_chunks(changed)
+        rows = [
+            row for names in chunks for row in conn.execute(_BY_NAMES, space | {"names": names})
+        ]
+        parts = {key: part for key, part in known.items() if key[1] not in changed}
+    else:
+        return before.policy
+    for kind, name, enabled, data in rows:
         if kind == DocumentKind.CHANNEL:
             is_default = bool(load_json(data).get("default"))
-            parts.append(RoutableChannel(name=name, default=is_default, enabled=bool(enabled)))
+            parts[kind, name] = (
+                0,
+                RoutableChannel(name=name, default=is_default, enabled=bool(enabled)),
+            )
         elif enabled:
-            key = kind, name, hash(data)
-            if (part := before.get(key) or _parse_document(kind, name, data)) is not None:
-                decoded[key] = part
-                parts.append(part)
-    if not by_kind:
+            digest, part = known.get((kind, name), (None, None))
+            if digest == hash(data) or (part := _parse_document(kind, name, data)) is not None:
+                parts[kind, name] = hash(data), part
+    if not parts and not rows:
         _latest.pop(namespace, None)
         return None
+    by_kind: dict[str, list[Any]] = defaultdict(list)
+    for key in sorted(parts):
+        by_kind[key[0]].append(parts[key][1])
     rules = by_kind[DocumentKind.RULE]
     policy = AlertPolicy(
         rules=tuple(sorted(rules, key=lambda rule: (rule.position, rule.name))),
         silences=tuple(by_kind[DocumentKind.SILENCE]),
         boards=tuple(by_kind[DocumentKind.BOARD]),
         channels=tuple(by_kind[DocumentKind.CHANNEL]),
-        previous=previous,
+        previous=None if before is None else before.policy,
     )
-    _latest[namespace] = _Loaded(policy, decoded)
+    _latest[namespace] = _Loaded(policy, parts, stamps)
     return policy
+
+
+def _find_changed_names(policy: AlertPolicy, stamps: Iterable[str]) -> set[str]:
+    """Return the names of the documents to read again, given the stamps that differ."""
+    changed = [stamp.split(" ") for stamp in stamps]
+    names = {name for _, name, _ in changed}
+    if any(kind == DocumentKind.CALENDAR for kind, _, _ in changed):
+        # Its edit changes silences without giving them a new version.
+        names.update(silence.name for silence in policy.silences if silence.recurring is not None)
+    return names
 
 
 def _parse_document(kind: str, name: str, text: str) -> Rule | Silence | BoardRoute | None:
