@@ -151,6 +151,20 @@ def phases(
             ),
         ]
 
+    def many_children() -> Sequence[Request]:
+        on_demand = {"schedule": {"on_demand": True}, "target": {"log": "x"}}
+        followers = jobs(30_000, "follower", schedule=None, after=["trigger"], target={"log": "x"})
+        return [
+            _request("a parent", "PUT", "/jobs/trigger", on_demand),
+            *(
+                _request("followers", "PUT", "/jobs:batch", {"jobs": followers[at : at + 10_000]})
+                for at in range(0, len(followers), 10_000)
+            ),
+            # Its children start during the following requests.
+            _request("followers", "POST", "/jobs/trigger/trigger"),
+            *family("many", 30_000),
+        ]
+
     def large_children() -> Sequence[Request]:
         target = {"url": url, "body": [[]] * 85_000}
         return [
@@ -212,7 +226,7 @@ def phases(
     yield "batches", batches
     yield "calendar edits", calendar_edits
     yield "large definitions", large_definitions
-    yield "many children", lambda: family("many", 30_000)
+    yield "many children", many_children
     yield "large children", large_children
     yield "large calendars", large_calendars
     yield "many rules", many_rules

@@ -1,7 +1,4 @@
-"""No write transaction grows with a job's children, their waiting runs or its ancestors.
-
-The limits are as much smaller than the real ones as the families.
-"""
+"""No write transaction grows with a job's children, their waiting runs or its ancestors."""
 
 import sqlite3
 from contextlib import closing
@@ -11,65 +8,25 @@ from itertools import pairwise
 import pytest
 
 from tests.aged.meter import Meter
-from tests.api.dependencies.driver import Site, instant, site
+from tests.api.dependencies.driver import MONITORS, Site, instant, site
+from tests.api.dependencies.families import (
+    EARLIER,
+    ON_SQLITE,
+    check_all,
+    count_marks,
+    create_family,
+    small_limits,
+    start_all,
+)
 from tests.api.harness import JOB, JOBS, serving
 from tests.conformance.rows import sql
 from tests.support import build
 from tests.support.stores import InMemory, make_store
 from tocsin.domain.instant import MINUTE
-from tocsin.store.sql.dependencies import cycles, edited_parents, wakeups
 from tocsin.store.sql.dependencies import store as dependencies
 from tocsin.store.sqlite import SqliteStore
 
-__all__ = ["site"]
-
-EARLIER = {"cron": "30 0 * * *"}
-ON_SQLITE = pytest.mark.parametrize("site", ["sqlite"], indirect=True)
-
-
-@pytest.fixture(autouse=True)
-def _small_limits(monkeypatch):
-    for name in ("WAITS", "EDITS", "STALE"):
-        monkeypatch.setattr(dependencies, f"{name}_PER_TRANSACTION", 2)
-    monkeypatch.setattr(edited_parents, "LINKS_PER_TRANSACTION", 2)
-    monkeypatch.setattr(wakeups, "WOKEN_PER_TRANSACTION", 3)
-    monkeypatch.setattr(wakeups, "WOKEN_PER_READ", 6)
-    monkeypatch.setattr(cycles, "MAX_SEARCH_COST", 30)
-    monkeypatch.setattr(cycles, "JOBS_PER_STATEMENT", 2)
-
-
-async def create_family(site, count, **fields):
-    """Create ``load``, which runs at 01:00, and return the names of its children."""
-    await sql(site.api.store, "DELETE FROM nodes")
-    await site.job("load", "0 1 * * *")
-    names = [f"child-{number:03}" for number in range(count)]
-    jobs = [{**JOB, "name": name, "schedule": None, "after": ["load"], **fields} for name in names]
-    await site.api.ask("POST", f"{JOBS}:batch", status=201, json={"jobs": jobs})
-    return names
-
-
-async def check_all(store, now):
-    """Check as a node does: only while its poll finds work, and again a moment later."""
-    for at in (now, now + 1, now + 2):
-        if ((await store.pending_work(at, key="")).dependencies_at or at + 1) <= at:
-            while await store.check_dependencies(now=at):
-                pass
-    assert await count_marks(store) == 0
-
-
-async def count_marks(store):
-    return (
-        await sql(
-            store,
-            "SELECT count(*) FROM facts WHERE name > 'dependency_work/'"
-            " AND name < 'dependency_work0'",
-        )
-    )[0][0]
-
-
-async def start_all(site):
-    await check_all(site.api.store, site.api.clock.now)
-    return await site.go(site.api.clock.now + 2)
+__all__ = ["site", "small_limits"]
 
 
 async def measure_writes(store, monkeypatch, action):
@@ -102,16 +59,38 @@ async def link_above(site):
     await site.patch("middle", after=["join"])
 
 
-@pytest.mark.parametrize("action", [edit_parent, end_parent, link_above])
+async def end_trigger(site):
+    await end_parent(site)
+
+
+async def report_above(site):
+    await site.api.ask(
+        "POST", f"{MONITORS}/upload/reports", status=202, json={"status": "succeeded"}
+    )
+
+
+async def prepare(site, action, count):
+    """Create a family whose parent is running or, for a report, follows a monitor."""
+    is_scheduled = action not in {end_trigger, report_above}
+    names = await create_family(site, count, "0 1 * * *" if is_scheduled else None)
+    if action is end_trigger:
+        await site.api.ask("POST", f"{JOBS}/load/trigger", status=202)
+    elif action is report_above:
+        await site.monitor("upload")
+        await site.patch("load", after=[{"monitor": "upload"}])
+    await site.go("12T01:00")
+    await check_all(site.api.store, site.api.clock.now)
+    return names
+
+
+@pytest.mark.parametrize("action", [edit_parent, end_parent, link_above, end_trigger, report_above])
 async def test_no_write_costs_more_in_a_larger_family(monkeypatch, action):
     monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", 3)
     costs = []
     for count in (20, 100):
         async with serving(InMemory()) as api:
             api.clock.now, site = instant("11T12:00"), Site(api)
-            names = await create_family(site, count)
-            await site.go("12T01:00")
-            await check_all(api.store, api.clock.now)
+            names = await prepare(site, action, count)
             if action is link_above:
                 groups = [f"group-{start}" for start in range(0, count, 10)]
                 for number, group in enumerate(groups):
@@ -155,7 +134,7 @@ async def test_children_that_an_edit_has_not_reached_pair_as_if_it_had(site):
     assert links == [(instant("12T01:00"), None)]
 
 
-@pytest.mark.parametrize("action", [edit_parent, end_parent])
+@pytest.mark.parametrize("action", [edit_parent, end_parent, end_trigger, report_above])
 async def test_a_node_continues_after_a_crash_at_any_transaction(tmp_path, monkeypatch, action):
     store, copies, now = make_store("sqlite", tmp_path), [], instant("12T01:00")
     write = store._db.write
@@ -179,15 +158,14 @@ async def test_a_node_continues_after_a_crash_at_any_transaction(tmp_path, monke
                 "SELECT * FROM job_parents",
                 "SELECT job_id, fire_at FROM timers",
                 "SELECT id, state, available_at IS NULL FROM executions",
+                "SELECT subject_id, action FROM audit WHERE action = 'job.trigger'",
             )
         ]
 
     await store.open()
     async with serving(store) as api:
         api.clock.now, site = instant("11T12:00"), Site(api)
-        await create_family(site, 5)
-        await site.go(now)
-        await check_all(store, now)
+        await prepare(site, action, 5)
         with monkeypatch.context() as patch:
             patch.setattr(store._db, "write", write_and_copy)
             await action(site)

@@ -14,6 +14,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition, JobView, plan_edit
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.domain.schedule.pinned_runs import keep_pins
@@ -34,6 +35,16 @@ class Follower(NamedTuple):
     def inherits(self) -> bool:
         """Whether the job takes its schedule from this parent."""
         return self.position == 0 and self.job.spec.inherits_schedule
+
+
+def is_started_by_first_parent(job: Job) -> bool:
+    """Whether a child gets a run for a success that its first parent had without a schedule.
+
+    Its copy of the parent's schedule does not matter, because that may be older or newer.
+    """
+    spec = job.spec
+    follows = spec.inherits_schedule and not spec.after[0].standby
+    return job.status in CAN_RUN and (follows or spec.schedule.is_on_demand)
 
 
 def affects_children(before: Job | Monitor, after: Job | Monitor) -> bool:

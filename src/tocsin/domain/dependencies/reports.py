@@ -5,26 +5,26 @@ from collections.abc import Iterable
 from tocsin.domain.access.audit import SYSTEM, AuditEntry, AuditSubject
 from tocsin.domain.executions.model import execution_id
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
 
 
 def audit_report(
-    monitor: Monitor, key: PeriodKey, followers: Iterable[tuple[str, str]], now: Millis
+    monitor_name: str, key: PeriodKey, followers: Iterable[Job], now: Millis
 ) -> list[AuditEntry]:
-    """Build an entry for the id and name of each job that an unscheduled monitor has started.
+    """Build an entry for each job that an unscheduled monitor has started.
 
     The actor is Tocsin, because a ping has no key. The report records its sender.
     """
     return [
         AuditEntry(
-            id=execution_id(job_id, now, f"report {key.time}"),  # The same on every replica.
+            id=execution_id(job.id, now, f"report {key.time}"),  # The same on every replica.
             at=now,
             actor=SYSTEM,
             action="job.trigger",
-            subject=AuditSubject(type="job", id=job_id, name=name),
-            namespace=monitor.namespace,
-            after={"via": f"monitor {monitor.name}"},
+            subject=AuditSubject(type="job", id=job.id, name=job.name),
+            namespace=job.namespace,
+            after={"via": f"monitor {monitor_name}"},
         )
-        for job_id, name in followers
+        for job in followers
     ]

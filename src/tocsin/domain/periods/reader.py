@@ -53,6 +53,7 @@ class PeriodReader(Protocol):
     ) -> KeyPage:
         """Find the newest periods with executions in ``[first, last]``, from about ``limit`` rows.
 
+        They include those whose run a parent's success is about to create.
         With ``unsettled``, periods that cannot be in progress, open or uncertain may be left out.
         """
 

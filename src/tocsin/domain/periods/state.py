@@ -52,7 +52,7 @@ class Evidence(Value, frozen=True, kw_only=True):
     windows: Sequence[Execution] = ()
     """The unfinished, successful and uncertain runs of other periods whose windows include it."""
     unplanned: bool = False
-    """Whether the schedule has yet to create its run."""
+    """Whether the schedule, or a success of its first parent, has yet to create its run."""
     expired: bool = False
     """Whether retention may have deleted a success for its time."""
     rescheduled: bool = False

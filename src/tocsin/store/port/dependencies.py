@@ -6,6 +6,7 @@ The other methods of the store keep dependencies up to date in their own transac
   cycle, and deleting a parent raises ``Conflict``.
 - Renaming or rescheduling a parent updates the definitions of its children.
 - A parent's result releases the runs that waited only for it.
+- The success of a parent without a schedule creates its followers' runs.
 - A new waiting run is paired with its parents' periods.
 
 What such a transaction cannot do at once is due for ``check_dependencies`` immediately.
@@ -69,7 +70,7 @@ class DependencyStore(ChildReader, Protocol):
         """Set the function that is called after each commit that has affected children."""
 
     async def check_dependencies(self, *, now: Millis) -> bool:
-        """Handle a batch of waits that are due, and of children whose parent was edited.
+        """Handle a batch of due waits, and of children that an edit or a success has yet to reach.
 
-        Returns whether more may be due.
+        Namespaces take turns. Returns whether more may be due.
         """

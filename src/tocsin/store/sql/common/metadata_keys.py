@@ -33,6 +33,11 @@ def has_prefix(prefix: str) -> ColumnElement[bool]:
     return (facts.c.name >= prefix) & (facts.c.name < _prefix_end(prefix))
 
 
+def prefix_range(prefix: str) -> dict[str, str]:
+    """Return the parameters ``first`` and ``end`` of the range of keys with a prefix."""
+    return {"first": prefix, "end": _prefix_end(prefix)}
+
+
 def _prefix_end(prefix: str) -> str:
     return prefix[:-1] + chr(ord(prefix[-1]) + 1)
 
@@ -40,7 +45,7 @@ def _prefix_end(prefix: str) -> str:
 def list_metadata(conn: Connection, prefix: str, *, limit: int | None = None) -> dict[str, str]:
     """Return the values of the metadata keys that start with a prefix, by the rest of the key."""
     query = _LIST if limit is None else _LIST.limit(limit)
-    rows = conn.execute(query, {"first": prefix, "end": _prefix_end(prefix)})
+    rows = conn.execute(query, prefix_range(prefix))
     return {name.removeprefix(prefix): value for name, value in rows}
 
 

@@ -70,8 +70,11 @@ class Inheritance(NamedTuple):
     parent_id: str
     key: PeriodKey
     origin: str
-    monitor: Monitor | None = None
-    """The parent, if a report has brought the success."""
+    namespace: str
+    monitor_name: str | None = None
+    """Set if a report has brought the success, which is audited for every job that it starts."""
+    audit_only: bool = False
+    """Whether the parent is one of those jobs, whose followers start only after it."""
 
 
 class NewLinks(NamedTuple):

@@ -5,6 +5,7 @@ can continue from it.
 """
 
 from collections.abc import Mapping
+from itertools import islice
 from typing import NamedTuple
 
 from sqlalchemy import Connection, bindparam, select, update
@@ -24,6 +25,8 @@ from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.nodes.formats import has_node_before
 
 LINKS_PER_TRANSACTION = 500
+
+PARENTS_PER_TRANSACTION = 20
 
 STALE_SPACING: Millis = 10
 """How much later each child counts as stale, so that those of other edits get a turn between."""
@@ -49,15 +52,18 @@ def load_unfinished_edits(conn: Connection) -> dict[str, ParentEdit]:
     return {parent_id: ParentEdit(*load_json(mark)) for parent_id, mark in marks.items()}
 
 
-def continue_edits(conn: Connection) -> bool:
-    """Write some links of marked parents; return whether any mark is left."""
+def continue_edits(conn: Connection) -> int:
+    """Write an equal share of links for each marked parent; return how many marks are left."""
     lock_dependencies(conn)
-    writer = LinkWriter(conn)
-    for parent_id, edit in load_unfinished_edits(conn).items():
-        if writer.room <= 0:
-            return True
+    edits = load_unfinished_edits(conn)
+    served = list(islice(edits.items(), PARENTS_PER_TRANSACTION))
+    left = len(edits) - len(served)
+    for parent_id, edit in served:
+        writer = LinkWriter(conn)
+        writer.room = max(1, writer.room // len(served))
         writer.resume(parent_id, edit)
-    return writer.has_left_mark
+        left += writer.has_left_mark
+    return left
 
 
 class LinkWriter:

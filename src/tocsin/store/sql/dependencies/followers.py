@@ -1,12 +1,10 @@
 """The children that an edit or a success of their parent reaches, without their definitions."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import Any
 
 from sqlalchemy import Connection, Select, bindparam, select
 
-from tocsin.domain.jobs.model import JobStatus
-from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.dependencies import FollowerCursor
 from tocsin.store.port.write_cost import BYTES_PER_READ, JOBS_PER_READ, divide_by_cost
@@ -22,18 +20,18 @@ link, _below = job_parents.c, job_parents.alias("below").c
 _HAS_CHILDREN = (
     select(_below.job_id).where(_below.parent_id == link.job_id).limit(1).scalar_subquery()
 ).is_not(None)
-_CHILDREN: Select[Any] = (
-    select(jobs.c.id, jobs.c.name, jobs.c.status, jobs.c.size, link.position)
+CHILDREN: Select[Any] = (
+    select(jobs.c.id, jobs.c.size, link.position)
     .add_columns(_HAS_CHILDREN.label("has_children"))
     .join_from(job_parents, jobs, jobs.c.id == link.job_id)
     .where(link.parent_id == bindparam("of"))
     .order_by(link.job_id)
 )
-_FIRST_LINKS = _CHILDREN.where(link.position == 0)
+_FIRST_LINKS = CHILDREN.where(link.position == 0)
 _UNSCHEDULED = _FIRST_LINKS.where(jobs.c.kind == OnDemand.name)
 _PAGES = {
     query: query.where(link.job_id > bindparam("after")).limit(bindparam("limit"))
-    for query in (_CHILDREN, _FIRST_LINKS, _UNSCHEDULED)
+    for query in (CHILDREN, _FIRST_LINKS, _UNSCHEDULED)
 }
 _SIZES = select(
     select(jobs.c.size).where(jobs.c.id == link.job_id).scalar_subquery(),
@@ -45,27 +43,11 @@ def list_follower_rows(
     conn: Connection, cursor: FollowerCursor, *, is_direct: bool, unscheduled: bool
 ) -> tuple[Sequence[Any], FollowerCursor | None]:
     """Return the candidates for a page of ``ChildReader.list_followers``, and the next cursor."""
-    query = _PAGES[_UNSCHEDULED if unscheduled else _CHILDREN if is_direct else _FIRST_LINKS]
+    query = _PAGES[_UNSCHEDULED if unscheduled else CHILDREN if is_direct else _FIRST_LINKS]
     page = {"of": cursor.parent_id, "after": cursor.after or FIRST_ID, "limit": JOBS_PER_READ + 1}
     rows = conn.execute(query, page).all()
     first = next(divide_by_cost(rows[:JOBS_PER_READ], lambda row: row.size, BYTES_PER_READ), ())
     return first, cursor._replace(after=first[-1].id) if len(first) < len(rows) else None
-
-
-def list_started_ids(conn: Connection, parent_id: str) -> list[str]:
-    """Return the children that get a run, if only a skipped one, for an unscheduled parent's."""
-    rows = conn.execute(_UNSCHEDULED, {"of": parent_id})
-    return [row.id for row in rows if row.status in CAN_RUN]
-
-
-def trace_success(conn: Connection, parent_id: str) -> Iterator[tuple[str, str]]:
-    """Yield the id and name of each job that an unscheduled parent's success starts in the end."""
-    pending = [parent_id]
-    while pending:
-        for row in conn.execute(_UNSCHEDULED, {"of": pending.pop()}).all():
-            if row.status == JobStatus.ACTIVE:
-                yield row.id, row.name
-                pending += [row.id] if row.has_children else []
 
 
 def measure_follow(conn: Connection, job_id: str) -> int:

@@ -46,6 +46,12 @@ CATCH_UP_RECHECK: Millis = 5 * SECOND
 
 MAX_CAUSES = 50
 
+READS_PER_BACKLOG = 20
+"""Finding the namespaces reads all due waits, so one with more of them gets a longer turn."""
+
+MAX_SHARES = 10
+"""The longest turn, in shares. It must stay well below ``WOKEN_PER_READ`` runs."""
+
 wait = parent_waits.c
 
 # Prebuilt: building these statements takes longer than running them.
@@ -61,6 +67,26 @@ _RUNS = select(wait.execution_id, wait.job_id)
 _DUE = _RUNS.where(wait.check_at <= bindparam("now"))
 _FIRST_DUE = _DUE.order_by(wait.check_at).limit(bindparam("limit"))
 _DUE_OF_JOBS = _DUE.where(in_ids(wait.job_id)).limit(bindparam("limit"))
+_STILL_DUE = _DUE.where(_OF_RUNS)
+_ranked = (
+    _DUE.add_columns(
+        func.row_number()
+        .over(partition_by=jobs.c.namespace, order_by=(wait.check_at, wait.execution_id))
+        .label("turn"),
+        func.count().over(partition_by=jobs.c.namespace).label("total"),
+    )
+    .outerjoin_from(parent_waits, jobs, jobs.c.id == wait.job_id)
+    .subquery()
+    .c
+)
+_IN_TURN = (
+    select(_ranked.execution_id, _ranked.job_id)
+    .where(
+        (_ranked.turn <= bindparam("share")) | (_ranked.turn * READS_PER_BACKLOG <= _ranked.total),
+        _ranked.turn <= bindparam("most"),
+    )
+    .order_by(_ranked.turn)
+)
 _PARENT_COUNTS = (
     select(job_parents.c.job_id, func.count())
     .where(in_ids(job_parents.c.job_id))
@@ -72,6 +98,17 @@ _AWAITED = select(wait.parent_id).where(in_ids(wait.job_id)).distinct().order_by
 def list_due_waits(conn: Connection, now: Millis, limit: int) -> Sequence[tuple[str, str]]:
     """Return the executions whose check is due and their jobs, once for each awaited parent."""
     return conn.execute(_FIRST_DUE, {"now": now, "limit": limit}).all()
+
+
+def list_waits_in_turn(conn: Connection, now: Millis, share: int) -> dict[str, str]:
+    """Return at least ``share`` of each namespace's oldest due waits, one of each in turn."""
+    values = {"now": now, "share": share, "most": share * MAX_SHARES}
+    return dict(conn.execute(_IN_TURN, values).all())
+
+
+def keep_due_waits(conn: Connection, ids: Collection[str], now: Millis) -> set[str]:
+    """Return those of some executions whose check is due."""
+    return set(conn.scalars(_STILL_DUE, {"ids": sorted(ids), "now": now}))
 
 
 def list_due_waits_of_jobs(

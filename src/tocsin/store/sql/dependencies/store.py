@@ -1,7 +1,7 @@
 """The SQL implementation of ``DependencyStore``, and the last step of related transactions."""
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from functools import partial
 from itertools import count
 
@@ -9,16 +9,12 @@ from sqlalchemy import Connection
 from typing_extensions import override
 
 from tocsin.domain.dependencies.graph import Follower, plan_follow, used_parent_error
-from tocsin.domain.dependencies.reports import audit_report
-from tocsin.domain.dependencies.waits import run_after
 from tocsin.domain.errors import Conflict
-from tocsin.domain.executions.model import Execution, Reason, State, close_execution
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
-from tocsin.domain.periods.repeats import find_covering_run
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore, FollowerCursor
-from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import read_transaction
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.text_parts import FORMAT
@@ -29,9 +25,7 @@ from tocsin.store.sql.dependencies.edited_parents import continue_edits, load_un
 from tocsin.store.sql.dependencies.followers import (
     MAX_FOLLOW_COST,
     list_follower_rows,
-    list_started_ids,
     measure_follow,
-    trace_success,
 )
 from tocsin.store.sql.dependencies.parent_links import (
     ParentLinks,
@@ -42,31 +36,39 @@ from tocsin.store.sql.dependencies.parent_links import (
 from tocsin.store.sql.dependencies.parent_results import load_earlier_results, save_results
 from tocsin.store.sql.dependencies.parent_waits import (
     WaitResolver,
+    keep_due_waits,
     list_due_waits,
     list_due_waits_of_jobs,
+    list_waits_in_turn,
     take_first_waits,
 )
+from tocsin.store.sql.dependencies.start_marks import choose_marks
+from tocsin.store.sql.dependencies.starts import continue_start, start_followers
 from tocsin.store.sql.dependencies.work import (
     has_children,
     lock_dependencies,
 )
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
-from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.views import load_job_views
 from tocsin.store.sql.nodes.formats import has_node_before
-from tocsin.store.sql.periods.reader import read_periods_in
 
 WAITS_PER_TRANSACTION = 200
 """The waiting runs that one step decides about, each counted once for each of its parents."""
+
+BACKLOG_PER_TRANSACTION = 50
+"""The same for each step through a backlog, which other writes have to wait for again and again."""
 
 EDITS_PER_TRANSACTION = 100
 """Children that follow an edit in its own transaction; fewer if they or their parents are large."""
 
 STALE_PER_TRANSACTION = 5
 """The same for each later one. Beside a busy thread, each of a child's 15 statements takes 1 ms."""
+
+MAX_UNFINISHED_EDITS = 10
+"""No child follows while so many parents have marks: it can add one, and readers load them all."""
 
 
 class SqlDependencies(SqlJobs, DependencyStore):
@@ -113,28 +115,55 @@ class SqlDependencies(SqlJobs, DependencyStore):
 
     @override
     async def check_dependencies(self, *, now: Millis) -> bool:
-        has_edits, (woken, finished) = await self._db.read(
-            lambda conn: (bool(load_unfinished_edits(conn)), wakeups.find_marked_waits(conn, now))
+        edits, starts, (woken, finished) = await self._db.read(
+            lambda conn: (
+                len(load_unfinished_edits(conn)),
+                choose_marks(conn),
+                wakeups.find_marked_waits(conn, now),
+            )
         )
         for part in sorted_chunks(woken, wakeups.WOKEN_PER_TRANSACTION):
             await self._db.write(partial(wakeups.wake_marked_waits, ids=part, now=now), "engine")
         if finished:
             await self._db.write(partial(wakeups.remove_marks, keys=finished), "engine")
-        has_edits = has_edits and await self._db.write(continue_edits, "engine")
+        edits = edits and await self._db.write(continue_edits, "engine")
 
         def check(tx: Transaction) -> tuple[DependencyWork | None, bool]:
-            rows = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION)
+            rows = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION + 1)
             due = take_first_waits(tx.conn, dict(rows), WAITS_PER_TRANSACTION)
-            # Children that follow can add marks, and each reader of links loads them all.
-            stale = () if has_edits else list_stale_children(tx.conn, STALE_PER_TRANSACTION)
-            if due or stale:
+            has_backlog = len(rows) > WAITS_PER_TRANSACTION or due != dict(rows)
+            may_follow = edits < MAX_UNFINISHED_EDITS
+            stale = list_stale_children(tx.conn, STALE_PER_TRANSACTION) if may_follow else ()
+            if stale or (due and not has_backlog):
                 work = tx.dependency_work(now)
-                work.due += due
+                work.due += () if has_backlog else due
                 work.stale += stale
-            return tx.dependencies, len(rows) == WAITS_PER_TRANSACTION or due != dict(rows)
+            return tx.dependencies, has_backlog
 
-        done, has_due = await self._write(check, "engine")
-        return has_due or has_edits or bool(woken or finished or (done and done.has_advanced))
+        done, has_backlog = await self._write(check, "engine")
+        if has_backlog:
+            await self._check_in_turn(now)
+        for name in starts:
+            start = partial(continue_start, name=name, now=now, max_parents=BACKLOG_PER_TRANSACTION)
+            await self._write(start, "bulk")
+        has_marks = bool(edits or starts or woken or finished)
+        return has_backlog or has_marks or bool(done and done.has_advanced)
+
+    async def _check_in_turn(self, now: Millis) -> None:
+        """Check some due waits of each namespace, in several transactions."""
+        rest = await self._db.read(
+            partial(list_waits_in_turn, now=now, share=WAITS_PER_TRANSACTION)
+        )
+
+        def check(tx: Transaction) -> Collection[str]:
+            page = take_first_waits(tx.conn, rest, BACKLOG_PER_TRANSACTION)
+            if due := keep_due_waits(tx.conn, page, now):  # Another node may have been faster.
+                tx.dependency_work(now).due += due
+            return page
+
+        while rest:
+            for run_id in await self._write(check, "engine"):
+                del rest[run_id]
 
     async def _search_for_cycle(self, links: NewLinks) -> str:
         """Do a ``LongSearch``, and return its token."""
@@ -150,7 +179,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         waits = WaitResolver(tx, links, changes, now)
         tried = self._follow_edits(tx, links, work, changes)
         followed = {job_id for job_id, agrees in tried.items() if agrees}
-        _start_followers(tx, links, work)
+        changes.more = start_followers(tx, work)
         new = _take_new_runs(conn, work.new_runs)
         # By default a run waits until the next one, whose success must not precede its end.
         earlier = list_due_waits_of_jobs(conn, set(new.values()), now, WAITS_PER_TRANSACTION)
@@ -256,38 +285,3 @@ def _take_new_runs(conn: Connection, runs: Sequence[Execution]) -> dict[str, str
     first = take_first_waits(conn, every, WAITS_PER_TRANSACTION)
     # An older node would take a run that has yet to be checked for overdue.
     return every if first != every and has_node_before(conn, FORMAT) else first
-
-
-def _start_followers(tx: Transaction, links: ParentLinks, work: DependencyWork) -> None:
-    """Give each job that follows a parent without a schedule a run for that parent's success."""
-    conn, now, followers = tx.conn, work.now, {}
-    runs, reported = [], {}
-    for parent_id, key, origin, monitor in work.inherited:
-        if parent_id not in followers:
-            followers[parent_id] = links.load_jobs(list_started_ids(conn, parent_id))
-        for job in followers[parent_id].values():
-            # A user may have run it for that time already.
-            if not key.trigger_id and find_covering_run(
-                read_periods_in(tx, now).load_periods(job, [key])[key]
-            ):
-                continue
-            run = run_after(job, key, origin, now)
-            if monitor is not None:
-                reported[run.id] = monitor, key
-            runs.append(
-                close_execution(run, State.SKIPPED, Reason.PAUSED, now) if job.is_paused else run
-            )
-    if runs:
-        runs = list({run.id: run for run in runs}.values())
-        existed = tx.statements.insert_executions(conn, runs)
-        work.new_runs += [run for run in runs if run.live and run.id not in existed]
-        if skipped := [run for run in runs if not run.live and run.id not in existed]:
-            record_outcomes(tx, skipped)
-        started = {
-            (monitor.id, key): monitor
-            for run_id, (monitor, key) in reported.items()
-            if run_id not in existed
-        }
-        for (_, key), monitor in started.items():
-            chain = list(trace_success(conn, monitor.id))
-            write_audit(conn, tx.statements, audit_report(monitor, key, chain, now))

@@ -12,7 +12,7 @@ from sqlalchemy import Connection, bindparam, or_, select, update
 
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import CHUNK, sorted_chunks
+from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.metadata_keys import delete_metadata, list_metadata, set_metadata
 from tocsin.store.sql.common.rows import dump_json, load_json
 from tocsin.store.sql.common.text_parts import FORMAT
@@ -24,6 +24,9 @@ WOKEN_PER_TRANSACTION = 500
 
 WOKEN_PER_READ = 10_000
 """Far more than are checked between two reads, because those that still wait are found again."""
+
+WOKEN_PER_PARENT = 200
+"""What a read still finds for each further parent, so that none waits until another is done."""
 
 MARKS_PER_READ = 20
 
@@ -81,12 +84,14 @@ def find_marked_waits(conn: Connection, now: Millis) -> tuple[set[str], list[str
     found: set[str] = set()
     finished = []
     for key, mark in list_metadata(conn, _PREFIX, limit=MARKS_PER_READ).items():
+        is_complete = True
         # One parent at a time, so that no row which the search discards uses up its limit.
-        woken = _search(conn, Wakeup(*load_json(mark)), WOKEN_PER_READ, after=now, parents=1)
-        found.update(woken.runs)
-        finished += [key] if woken.is_complete else []
-        if len(found) >= WOKEN_PER_READ:
-            break
+        for part in _divide(Wakeup(*load_json(mark))):
+            limit = WOKEN_PER_READ if len(found) < WOKEN_PER_READ else WOKEN_PER_PARENT
+            woken = _search(conn, part, limit, after=now)
+            found.update(woken.runs)
+            is_complete &= woken.is_complete
+        finished += [key] if is_complete else []
     return found, finished
 
 
@@ -108,11 +113,14 @@ def remove_marks(conn: Connection, keys: Iterable[str]) -> None:
         delete_metadata(conn, _PREFIX + key)
 
 
-def _search(
-    conn: Connection, wakeup: Wakeup, limit: int, *, after: Millis = -1, parents: int = CHUNK
-) -> Woken:
+def _divide(wakeup: Wakeup) -> Iterator[Wakeup]:
+    yield from (Wakeup({parent_id: span}, (), ()) for parent_id, span in wakeup.changed.items())
+    yield wakeup._replace(changed={})
+
+
+def _search(conn: Connection, wakeup: Wakeup, limit: int, *, after: Millis = -1) -> Woken:
     found: dict[str, str] = {}
-    for query, values in _list_queries(wakeup, parents):
+    for query, values in _list_queries(wakeup):
         rows = conn.execute(query, {**values, "after": after, "limit": limit + 1}).all()
         for run_id, job_id, parent_id, period in rows[:limit]:
             span = wakeup.changed[parent_id] if query is _OF_PERIODS else None
@@ -123,8 +131,8 @@ def _search(
     return Woken(found, is_complete=limit >= 0)
 
 
-def _list_queries(wakeup: Wakeup, parents: int) -> Iterator[tuple[Any, Mapping[str, object]]]:
-    for part in sorted_chunks(wakeup.changed, parents):
+def _list_queries(wakeup: Wakeup) -> Iterator[tuple[Any, Mapping[str, object]]]:
+    for part in sorted_chunks(wakeup.changed):
         firsts, lasts = zip(*(wakeup.changed[parent_id] for parent_id in part), strict=True)
         yield _OF_PERIODS, {"ids": part, "first": min(firsts), "last": max(lasts)}
     for query, ids in ((_OF_JOBS, wakeup.job_ids), (_OF_PARENTS, wakeup.parent_ids)):

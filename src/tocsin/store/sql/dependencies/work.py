@@ -99,7 +99,8 @@ def _note_changed_run(work: DependencyWork, run: Execution, *, is_unscheduled: b
         work.results.append(result)
         if is_unscheduled:
             key = PeriodKey(time, find_trigger_id(run))
-            work.inherited.append(Inheritance(run.job_id, key, context.origin or run.job_id))
+            origin = context.origin or run.job_id
+            work.inherited.append(Inheritance(run.job_id, key, origin, run.namespace))
     elif run.original_fire_time is not None and has_failed(run):
         work.reopened.append(result)
 
@@ -120,7 +121,10 @@ def note_report(
     work.results += results
     if monitor.spec.schedule is None:
         periods = (PeriodKey(result.period) for result in results if result.succeeded)
-        work.inherited += (Inheritance(monitor.id, key, monitor.id, monitor) for key in periods)
+        work.inherited += (
+            Inheritance(monitor.id, key, monitor.id, monitor.namespace, monitor.name)
+            for key in periods
+        )
     if before.health is Health.PAUSED:
         work.edited.setdefault(monitor.id, monitor)
 

@@ -2,7 +2,7 @@
 
 from bisect import bisect_left, bisect_right
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 
 from msgspec.structs import replace
@@ -46,6 +46,7 @@ def load_periods(
     runs: Sequence[Execution],
     *,
     for_children: bool,
+    list_unstarted: Callable[[Job], Collection[PeriodKey]],
     now: Millis,
 ) -> dict[PeriodKey, Period]:
     """Implement ``PeriodReader.load_periods``, given the result of ``load_runs``."""
@@ -59,6 +60,8 @@ def load_periods(
         _add_windows(conn, job, evidence, undecided)
     if orphans := [key for key in undecided if not _has_first_run(evidence[key])]:
         _add_surroundings(conn, job, evidence, orphans, now)
+        for key in set(list_unstarted(job)).intersection(orphans):
+            evidence[key] = replace(evidence[key], unplanned=True)
     for key in undecided:
         period = derive_period(job, key, evidence[key])
         if period.reason is Cause.EXPECTED:

@@ -18,12 +18,14 @@ from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
 from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.sources.model import Source
 from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks, list_child_ids
 from tocsin.store.sql.dependencies.parent_results import MonitorResults, has_stored_result
+from tocsin.store.sql.dependencies.start_marks import StartMark, has_any_mark, list_marks
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.maintenance.retention import moving_until
@@ -49,8 +51,13 @@ def read_periods_in(tx: Transaction, now: Millis) -> "SqlPeriodReader":
 class SqlPeriodReader(PeriodReader):
     """Reads each fact once, so take a new reader after a write or a wait for a lock."""
 
-    def __init__(self, conn: Connection, cache: JobCache, now: Millis) -> None:
+    def __init__(
+        self, conn: Connection, cache: JobCache, now: Millis, *, marks: bool = True
+    ) -> None:
+        """Without ``marks``, a period does not count as in progress before its run exists."""
         self.now = now
+        self._reads_marks = marks
+        self._marks: dict[str, Sequence[StartMark]] = {}
         self._conn = conn
         self._links = ParentLinks(conn, cache)
         self._sources = SourceLookup(conn)
@@ -72,7 +79,13 @@ class SqlPeriodReader(PeriodReader):
             if not all(key in preloaded for key in missing):
                 runs = load_runs(self._conn, job.id, missing)
             known |= load_periods(
-                self._conn, job, missing, runs, for_children=for_children, now=self.now
+                self._conn,
+                job,
+                missing,
+                runs,
+                for_children=for_children,
+                list_unstarted=self._list_unstarted,
+                now=self.now,
             )
         return {key: known[key] for key in keys}
 
@@ -89,11 +102,23 @@ class SqlPeriodReader(PeriodReader):
     def find_keys(
         self, job: Job, first: Millis, last: Millis, *, limit: int, unsettled: bool = False
     ) -> KeyPage:
+        # First, because another transaction may create the runs and remove their mark.
+        unstarted = self._list_unstarted(job)
         runs, first = load_newest_runs(
             self._conn, job.id, first, last, limit=limit, unsettled=unsettled
         )
         keys = self.find_periods_of(job, runs)
-        return KeyPage({keys[run.id] for run in runs}, first)
+        expected = {key for key in unstarted if first <= key.time <= last}
+        return KeyPage({keys[run.id] for run in runs} | expected, first)
+
+    def _list_unstarted(self, job: Job) -> list[PeriodKey]:
+        """Return the periods whose success of a job's first parent has yet to reach the job."""
+        is_follower = job.spec.after and job.spec.schedule.is_on_demand and job.status in CAN_RUN
+        if not (is_follower and self._has_marks and (parents := self.list_parents(job))):
+            return []
+        if (parent_id := parents[0].id) not in self._marks:
+            self._marks[parent_id] = list_marks(self._conn, parent_id)
+        return [mark.success.key for mark in self._marks[parent_id] if mark.will_start(job.id)]
 
     @override
     def load_execution(self, execution_id: str) -> Execution | None:
@@ -189,6 +214,10 @@ class SqlPeriodReader(PeriodReader):
     @override
     def deadlines_apply(self) -> bool:
         return self._has_caught_up
+
+    @cached_property
+    def _has_marks(self) -> bool:
+        return self._reads_marks and has_any_mark(self._conn)
 
     @cached_property
     def _outages(self) -> Sequence[Outage]:

@@ -1,0 +1,170 @@
+"""Giving each job that follows a parent without a schedule a run for that parent's success.
+
+A small family gets its runs in the transaction of the success. A large one gets a mark instead,
+from which any node creates them, a page in each transaction.
+"""
+
+from collections import deque
+from collections.abc import Sequence
+from typing import Any
+
+from sqlalchemy import bindparam, select
+
+from tocsin.domain.dependencies.graph import is_started_by_first_parent
+from tocsin.domain.dependencies.reports import audit_report
+from tocsin.domain.dependencies.waits import run_after
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.repeats import find_covering_run
+from tocsin.store.port.write_cost import BYTES_PER_READ, divide_by_cost
+from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.common.text_parts import FORMAT
+from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
+from tocsin.store.sql.dependencies.followers import CHILDREN
+from tocsin.store.sql.dependencies.start_marks import (
+    HAS_MARK,
+    StartMark,
+    add_mark,
+    lock_mark,
+    parent_range,
+    replace_mark,
+)
+from tocsin.store.sql.dependencies.tables import job_parents
+from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.nodes.formats import has_node_before
+from tocsin.store.sql.periods.reader import SqlPeriodReader
+
+CHILDREN_PER_PAGE = 200
+"""The largest family that needs no mark. A large definition counts as several children."""
+
+STARTED_AT_ONCE = 500
+"""After this many children of small families, a transaction leaves marks for the others too."""
+
+link = job_parents.c
+_PAGE = (
+    CHILDREN.add_columns(HAS_MARK.label("has_mark"))
+    .where(link.job_id > bindparam("after"), link.job_id <= bindparam("last"))
+    .limit(bindparam("limit"))
+)
+_NEWEST_CHILD = (
+    select(link.job_id).where(link.parent_id == bindparam("of")).order_by(link.job_id.desc())
+).limit(1)
+
+
+def start_followers(tx: Transaction, work: DependencyWork) -> bool:
+    """Act on the successes that a transaction has noted; return whether it leaves a mark."""
+    return bool(work.inherited) and _Starter(tx, work).finish(work.inherited)
+
+
+def continue_start(tx: Transaction, name: str, now: Millis, *, max_parents: int) -> None:
+    """Reach the next children of a mark, as far as they have ``max_parents`` parents in all.
+
+    All of their runs are then checked in this transaction, so that no later run overtakes one.
+    """
+    if (mark := lock_mark(tx.conn, name)) is None:
+        return
+    starter = _Starter(tx, tx.dependency_work(now))
+    rows, is_last = starter.read_page(mark, max_parents)
+    followers = starter.load_followers(rows)
+
+    def count_parents(row: Any) -> int:
+        return len(followers[row.id].spec.after) if row.id in followers else 0
+
+    page = next(divide_by_cost(rows, count_parents, max_parents), ())
+    is_last = is_last and len(page) == len(rows)
+    replace_mark(tx.conn, name, None if is_last else mark._replace(after=page[-1].id, turn_at=now))
+    starter.finish(starter.reach(mark.success, page, followers))
+
+
+class _Starter:
+    """Creates runs within one transaction, before ``lock_dependencies``."""
+
+    def __init__(self, tx: Transaction, work: DependencyWork) -> None:
+        self._tx = tx
+        self._work = work
+        self._room = STARTED_AT_ONCE
+        self._skipped: list[Execution] = []
+
+    def finish(self, successes: Sequence[Inheritance]) -> bool:
+        """Start the small families and mark the others; return whether there were any others."""
+        conn, has_left_mark = self._tx.conn, False
+        pending = deque(map(StartMark, dict.fromkeys(successes)))
+        while pending:
+            mark = pending.popleft()
+            rows, is_last = self.read_page(mark, CHILDREN_PER_PAGE if self._room > 0 else 1)
+            if not rows:
+                continue
+            is_now = is_last and self._room > 0 and not rows[0].has_mark
+            if not is_now and has_node_before(conn, FORMAT):  # It would ignore the mark.
+                is_now, self._room = True, STARTED_AT_ONCE
+            if is_now:
+                below = self.reach(mark.success, rows, self.load_followers(rows))
+                pending.extend(map(StartMark, below))
+                if not is_last:
+                    pending.appendleft(mark._replace(after=rows[-1].id))
+            elif last := conn.scalar(_NEWEST_CHILD, {"of": mark.success.parent_id}):
+                add_mark(conn, mark._replace(last=last, turn_at=self._work.now))
+                has_left_mark = True
+        if self._skipped:
+            record_outcomes(self._tx, self._skipped)
+        return has_left_mark
+
+    def read_page(self, mark: StartMark, limit: int) -> tuple[Sequence[Any], bool]:
+        """Return the next children of a mark, and whether they are its last."""
+        parent_id = mark.success.parent_id
+        values = {"of": parent_id, "after": mark.after, "last": mark.last, "limit": limit + 1}
+        rows = self._tx.conn.execute(_PAGE, values | parent_range(parent_id)).all()
+        page = next(divide_by_cost(rows, _measure, limit), ())
+        return page, len(page) == len(rows)
+
+    def load_followers(self, rows: Sequence[Any]) -> dict[str, Job]:
+        """Load those children that get a run, if only a skipped one."""
+        ids = (row.id for row in rows if row.position == 0)
+        found = load_outlines(self._tx.conn, self._tx.cache, ids)
+        return {job.id: job for job in found.values() if is_started_by_first_parent(job)}
+
+    def reach(
+        self, success: Inheritance, rows: Sequence[Any], followers: dict[str, Job]
+    ) -> list[Inheritance]:
+        """Pass a success on to some children; return what has to be audited below them."""
+        self._room -= sum(map(_measure, rows))
+        jobs = [followers[row.id] for row in rows if row.id in followers]
+        if not success.audit_only:
+            jobs = self._create_runs(success, jobs)
+        if success.monitor_name is None:
+            return []
+        active = {job.id: job for job in jobs if job.status is JobStatus.ACTIVE}
+        entries = audit_report(success.monitor_name, success.key, active.values(), self._work.now)
+        write_audit(self._tx.conn, self._tx.statements, entries)
+        parents = (row.id for row in rows if row.has_children and row.id in active)
+        return [success._replace(parent_id=job_id, audit_only=True) for job_id in parents]
+
+    def _create_runs(self, success: Inheritance, jobs: Sequence[Job]) -> list[Job]:
+        """Return the jobs that had no run for the period."""
+        tx, now, runs = self._tx, self._work.now, []
+        wanted = {job.id: job for job in self._omit_covered(jobs, success.key)}
+        for job in wanted.values():
+            run = run_after(job, success.key, success.origin, now)
+            runs.append(
+                close_execution(run, State.SKIPPED, Reason.PAUSED, now) if job.is_paused else run
+            )
+        existed = tx.statements.insert_executions(tx.conn, runs) if runs else set()
+        new = [run for run in runs if run.id not in existed]
+        self._work.new_runs += [run for run in new if run.live]
+        self._skipped += [run for run in new if not run.live]
+        return [wanted[run.job_id] for run in new]
+
+    def _omit_covered(self, jobs: Sequence[Job], key: PeriodKey) -> Sequence[Job]:
+        """Omit the jobs that a user has run for that time already."""
+        if key.trigger_id:
+            return jobs
+        reader = SqlPeriodReader(self._tx.conn, self._tx.cache, self._work.now, marks=False)
+        reader.preload_periods((job.id, key) for job in jobs)
+        return [job for job in jobs if not find_covering_run(reader.load_periods(job, [key])[key])]
+
+
+def _measure(row: Any) -> int:
+    return 1 + int(row.size or 0) * CHILDREN_PER_PAGE // BYTES_PER_READ

@@ -1,0 +1,151 @@
+"""A success of a parent without a schedule starts many children in later transactions."""
+
+import asyncio
+from dataclasses import replace
+
+import pytest
+
+from tests.api.dependencies.driver import instant, site
+from tests.api.dependencies.families import (
+    ON_SQLITE,
+    check_all,
+    count_marks,
+    create_family,
+    small_limits,
+    start_all,
+)
+from tests.api.harness import JOBS
+from tests.support import build
+
+__all__ = ["site", "small_limits"]
+
+PAST = "2027-01-10T00:00:00Z"
+
+
+async def succeed(site, count=1, **body):
+    """Trigger ``load`` and record its successes at once; return their periods."""
+    api = site.api
+    for _ in range(count):
+        api.clock.now += 10
+        await api.ask("POST", f"{JOBS}/load/trigger", status=202, json=body)
+    claims = [claim for claim in await api.claim() if claim.job.name == "load"]
+    await api.record(*(build.succeed(claim, api.clock.now) for claim in claims))
+    return [claim.execution.logical_time for claim in claims]
+
+
+async def list_periods(site, name):
+    items = (await site.api.get(f"{JOBS}/{name}/periods"))["items"]
+    return [(period["state"], period["reason"]) for period in items]
+
+
+async def test_each_child_gets_one_run_for_each_success_in_order(site):
+    api, store = site.api, site.api.store
+    names = await create_family(site, 7, None)
+    periods = await succeed(site, 2)
+    await store.check_dependencies(now=api.clock.now)
+    api.clock.now += 10
+    await api.ask("POST", f"{JOBS}/load/trigger", status=202, json={"fire_time": PAST})
+    await site.go()
+    await site.end("load")
+    while await count_marks(store):  # As two nodes do.
+        api.clock.now += 1
+        await asyncio.gather(*(store.check_dependencies(now=api.clock.now) for _ in range(2)))
+    await start_all(site)
+    for name in names:
+        runs = sorted((claim.execution for claim in site.running[name]), key=lambda run: run.due)
+        assert [run.logical_time for run in runs] == [*periods, instant(PAST)]
+
+
+@ON_SQLITE
+async def test_a_small_family_starts_with_the_success_unless_an_earlier_one_is_unfinished(site):
+    names = await create_family(site, 3, None)
+    first = await succeed(site)
+    await site.api.ask("DELETE", f"{JOBS}/{names[2]}", status=204)
+    second = await succeed(site)
+    assert await site.runs(names[0]) == []
+    await start_all(site)
+    assert [time for name, time in site.started if name == names[0]] == first + second
+    await succeed(site)
+    assert (len(await site.api.claim()), await count_marks(site.api.store)) == (2, 0)
+
+
+async def test_children_that_change_before_a_success_reaches_them(site):
+    api = site.api
+    paused, deleted, triggered, *others = await create_family(site, 6, None)
+    await succeed(site, fire_time=PAST)
+    api.clock.now += 1
+    await site.job("new", after=["load"])
+    await api.ask("POST", f"{JOBS}/{paused}/pause")
+    await api.ask("DELETE", f"{JOBS}/{deleted}", status=204)
+    await api.ask("POST", f"{JOBS}/{triggered}/trigger", status=202, json={"fire_time": PAST})
+    assert await list_periods(site, "new") == []
+    assert await start_all(site) == [triggered, *others]
+    assert await site.outcomes(paused) == [("skipped", "paused")]
+
+
+@ON_SQLITE
+async def test_a_schedule_that_the_parent_gains_meanwhile_costs_no_child_its_run(site):
+    names = await create_family(site, 5, None)
+    await succeed(site)
+    await site.patch("load", schedule={"cron": "0 1 * * *"})
+    assert await start_all(site) == names
+
+
+@ON_SQLITE
+async def test_children_that_have_yet_to_lose_their_parents_schedule_start_too(site):
+    names = await create_family(site, 9)
+    await site.patch("load", schedule={"on_demand": True})
+    await succeed(site)
+    assert await start_all(site) == names
+
+
+@pytest.mark.parametrize("body", [{}, {"fire_time": PAST}])
+async def test_a_period_whose_run_is_not_created_yet_is_in_progress(site, body):
+    api = site.api
+    first, *_, last = await create_family(site, 6, None)
+    await site.patch(first, after=["load", last])
+    await succeed(site, **body)
+    await api.store.check_dependencies(now=api.clock.now)
+    assert await list_periods(site, last) == [("in_progress", "expected")]
+    assert await list_periods(site, first) == [("in_progress", "waiting")]
+    grid = await api.get(f"{JOBS}/load/periods:grid")
+    states = [row["cells"][0]["state"] for row in grid["rows"]]
+    assert states == ["done"] + ["in_progress"] * 6
+    plan = (await api.ask("POST", f"{JOBS}/load/repairs:preview", json={})).json()
+    assert plan["remaining"] == []
+    await start_all(site)
+    assert await site.end(last) == [first]
+    assert await site.incidents() == []
+
+
+async def test_a_report_starts_and_audits_each_descendant_once(site):
+    names = await create_family(site, 5, None)
+    await site.monitor("upload")
+    direct = ["load", *(f"direct-{number}" for number in range(4))]
+    await site.patch("load", after=[{"monitor": "upload"}])
+    for name in direct[1:]:
+        await site.job(name, after=[{"monitor": "upload"}])
+    started = await site.report("upload") + await start_all(site)
+    assert sorted(started) == sorted(direct)
+    assert sorted(await site.end("load") + await start_all(site)) == names
+    entries = (await site.api.get("/api/v1/audit", action="job.trigger"))["items"]
+    assert sorted(entry["subject"]["name"] for entry in entries) == sorted(direct + names)
+
+
+@ON_SQLITE
+async def test_many_small_families_in_one_transaction_leave_marks_too(site):
+    api = site.api
+    await create_family(site, 2, None)
+    await succeed(site, 5)
+    assert await count_marks(api.store) == 3
+    assert len(await start_all(site)) == 10
+
+
+@ON_SQLITE
+async def test_all_start_at_once_while_an_older_node_would_ignore_the_mark(site):
+    names = await create_family(site, 7, None)
+    await site.api.store.register(replace(build.node("old"), load={"format": 4}))
+    await succeed(site)
+    assert await count_marks(site.api.store) == 0
+    await check_all(site.api.store, site.api.clock.now)
+    assert await start_all(site) == names
