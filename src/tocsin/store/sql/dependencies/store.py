@@ -58,7 +58,7 @@ from tocsin.store.sql.nodes.formats import has_node_before
 WAITS_PER_TRANSACTION = 200
 """The waiting runs that one step decides about, each counted once for each of its parents."""
 
-BACKLOG_PER_TRANSACTION = 50
+BACKLOG_PER_TRANSACTION = 20
 """The same for each step through a backlog, which other writes have to wait for again and again."""
 
 EDITS_PER_TRANSACTION = 100
