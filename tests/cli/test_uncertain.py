@@ -2,6 +2,7 @@
 
 import json
 import os
+import socket
 
 import pytest
 
@@ -34,8 +35,11 @@ def test_commands_say_what_they_leave_out_and_how_to_run_it(shell, target):
     listed = wait_until(lambda: shell.run("incidents", "list", "--json"), "an incident opens")
     retry = ("incidents", "retry", str(json.loads(listed)["number"]))
     backfill = ("jobs", "backfill", "pay", "--from", DAY, "--to", DAY)
-    for command in ((*retry, "--dry-run"), (*backfill, "--dry-run"), (*backfill, "--wait")):
+    for command in ((*retry, "--dry-run"), (*backfill, "--dry-run")):
         assert LEFT_OUT in " ".join(shell.run(*command).split())
+    shown = " ".join(shell.run(*backfill, "--wait", status=1).split())
+    assert LEFT_OUT in shown
+    assert "no period ran" in shown
     assert "retries scheduled: 0" in shell.run(*retry)
     assert "to retry: 1" in shell.run(*retry, "--dry-run", "--repeat-uncertain")
     namespace = os.environ["TOCSIN_NAMESPACE"]
@@ -59,3 +63,17 @@ def test_the_option_is_sent_only_if_it_is_set(shell):
         shell.run("jobs", "backfill", "pay", "--from", DAY, "--dry-run", "--server", older.url)
         assert client.backfills.preview("pay", DAY, repeat_uncertain=False).uncertain == 0
         assert ["repeat_uncertain" in asked.body for asked in older.asked] == [False] * 3
+
+
+def test_a_refused_connection_leaves_its_window_to_the_next_run(shell):
+    with socket.socket() as refusing:
+        refusing.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{refusing.getsockname()[1]}/?from={{{{ since }}}}"
+        job = {"name": "pay", "target": {"url": url}, "delivery": "at_most_once"}
+        shell.write(json.dumps({"jobs": [job | {"retry": {"max_attempts": 1}}]}))
+        shell.apply()
+        trigger = ("jobs", "trigger", "pay", "--wait", "--json")
+        first, second = (
+            json.JSONDecoder().raw_decode(shell.run(*trigger, status=1))[0] for _ in range(2)
+        )
+    assert first["since"] == second["since"]

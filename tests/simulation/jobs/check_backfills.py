@@ -6,7 +6,7 @@ The specification is docs/usage/backfill.md.
 from itertools import pairwise
 from math import inf
 
-from tests.simulation.jobs.check_runs import fire_times, is_fire_time
+from tests.simulation.jobs.check_runs import fire_times, is_fire_time, is_in_window, is_uncertain
 from tests.simulation.jobs.history import INSTANT, instant
 
 START = "POST /jobs/{ref}/backfills"
@@ -65,17 +65,29 @@ def _check_result(job, action, listed, runs, require):
     succeeded = sum(run.state == "succeeded" for run in runs)
     met = listed["succeeded"] == succeeded or listed["state"] == "cancelled"
     require("backfill miscounts", met, action.at, job, listed)
-    if listed["state"] != "succeeded":
+    if listed["state"] in {"running", "cancelled"} or listed["failed"] or listed["blocked"]:
         return
     schedule = job.definition.at(action.at)["schedule"]
-    missed = []
+    ended = instant(listed["finished_at"])
+    # It decides about a period at the request or later, by the job's delivery at that time.
+    edits = [at for at, _ in job.definition.changes if action.at < at < ended]
+    uncertain = 0
     for period in fire_times(schedule, instant(listed["first"]), instant(listed["last"])):
         covered = any(
-            run.state == "succeeded" or (not run.backfill and run.ended >= action.at - INSTANT)
+            run.state == "succeeded"
+            or (run.state, run.reason) == ("skipped", "requested")
+            or (not run.backfill and run.ended >= action.at - INSTANT)
             for run in _of_period(job, period)
+        ) or any(
+            is_in_window(run, period) and (run.state == "succeeded" or run.is_live(action.at))
+            for run in job.runs
         )
-        missed += [] if covered else [period]
-    require("backfill misses a period", len(missed) <= listed["uncertain"], action.at, job, *missed)
+        may_leave_out = any(is_uncertain(job, period, at) for at in (action.at, *edits, ended))
+        uncertain += may_leave_out
+        met = covered or (may_leave_out and listed["state"] == "failed")
+        require("backfill misses a period", met, action.at, job, period)
+    met = (listed["state"] == "failed") <= listed["uncertain"] <= uncertain
+    require("backfill miscounts", met, action.at, job, listed)
 
 
 def _check_alert(history, job, listed, runs, require):

@@ -5,6 +5,7 @@ The specification is docs/usage/lifecycle.md, and "Retry what failed" in docs/mo
 
 from itertools import combinations
 
+from tests.simulation.jobs.check_runs import is_in_window, is_uncertain
 from tests.simulation.jobs.history import INSTANT, instant
 
 BULK = ("POST /executions:retry", "POST /incidents/{ref}/retry")
@@ -65,9 +66,13 @@ def _check_bulk(history, action, require):
         require("bulk retry repeats a success", not done, at, job, run, *done)
         require("bulk retry is replaced", run.reason != "replaced", at, job, run)
     if action.operation == BULK[0]:
-        expected = _failed_periods(history, action)
-        reported = counts["found"] + counts["uncertain"]
-        require("bulk retry overlooks runs", reported >= len(expected), at, *expected)
+        failed = _failed_periods(history, action)
+        repeats = action.body.get("repeat_uncertain")
+        expected = [found for found in failed if repeats or not is_uncertain(*found, at)]
+        require("bulk retry overlooks runs", counts["found"] >= len(expected), at, *expected)
+        # A period that may be left out is either retried or counted.
+        met = counts["found"] + counts["uncertain"] >= len(failed)
+        require("bulk retry hides uncertain runs", met, at, *failed)
 
 
 def _failed_periods(history, action):
@@ -81,11 +86,11 @@ def _failed_periods(history, action):
         earlier = [run for run in job.runs if run.created < at - INSTANT]
         handled = [run for run in earlier if run.state == "succeeded" or run.ended > at - 0.2]
         found |= {
-            (job.name, run.period)
+            (job, run.period)
             for run in earlier
             if run.state == "failed"
             and instant(body["since"]) <= run.created < instant(body.get("until"), at)
             and body.get("error_kind") in {None, run.listed["error_kind"]}
-            and not any(_same_period(run, one) for one in handled)
+            and not any(_same_period(run, one) or is_in_window(one, run.period) for one in handled)
         }
-    return sorted(found)
+    return sorted(found, key=lambda failure: (failure[0].name, failure[1]))

@@ -65,15 +65,32 @@ def _check_periods(history, job, require):
             require("period has two runs", len(covering) < 2, period, job, *covering)
 
 
-def _may_be_done(job, run):
-    """Whether a run succeeded, or was an ``at_most_once`` call that got no response."""
-    if run.state == "succeeded":
-        return True
-    definitions = job.definition.during(run.ended - INSTANT, run.ended + INSTANT)
-    if not any((found or {}).get("delivery") == "at_most_once" for found in definitions):
+def is_unconfirmed(job, run, at):
+    """Whether a run had ended without a response by a time, when the job was ``at_most_once``."""
+    definitions = job.definition.during(at - INSTANT, at + INSTANT)
+    if run.ended > at + INSTANT or all(
+        found["delivery"] != "at_most_once" for found in definitions
+    ):
         return False
     was_aborted = run.state == "cancelled" and run.reason in {"requested", "replaced"}
     return run.listed["error_kind"] in NO_RESPONSE or (was_aborted and bool(run.calls))
+
+
+def is_in_window(run, period):
+    return instant(run.listed.get("since"), inf) < period < run.period
+
+
+def is_uncertain(job, period, at):
+    """Whether an unconfirmed call was for a period, or had a window that included it."""
+    return any(
+        abs(run.period - period) < INSTANT / 100 or is_in_window(run, period)
+        for run in job.runs
+        if is_unconfirmed(job, run, at)
+    )
+
+
+def _may_be_done(job, run):
+    return run.state == "succeeded" or is_unconfirmed(job, run, run.ended)
 
 
 def _check_windows(job, require):

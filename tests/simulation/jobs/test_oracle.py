@@ -46,7 +46,12 @@ def call_again(_history, job):
     job.runs[2].calls.append(replace(job.runs[2].calls[0], started=135))
 
 
+def count_a_failure_as_uncertain(history, _job):
+    history.actions[1].response.update(found=0, uncertain=1)
+
+
 FALSIFICATIONS = {
+    "bulk retry overlooks runs": count_a_failure_as_uncertain,
     "unreported: failure": hide_incidents,
     "hidden by a warning": lower_severity,
     "false recovery": retry_an_older_period,
@@ -73,3 +78,20 @@ def test_each_falsification_is_noticed():
         history = deepcopy(true_history)
         falsify(history, *history.jobs.values())
         assert violation in judge(history).violations
+
+
+def test_a_backfill_may_leave_out_only_the_periods_of_calls_without_a_response():
+    world = World()
+
+    async def run():
+        fields = {"delivery": "at_most_once", "target": {"timeout": 5}}
+        job = await world.add_job("hang", schedule={"cron": "* * * * *"}, **fields)
+        await asyncio.sleep(80)
+        await world.send("POST /jobs/{ref}/backfills", job.id, {"from": to_rfc3339(30)})
+        await asyncio.sleep(10)
+
+    history = world.run(run)
+    ((backfill,), (job,)) = history.backfills.values(), history.jobs.values()
+    assert (backfill["uncertain"], judge(history).violations) == (1, {})
+    job.runs[0].listed["error_kind"] = "http_status"
+    assert "backfill misses a period" in judge(history).violations

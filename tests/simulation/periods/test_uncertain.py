@@ -121,6 +121,7 @@ async def test_a_running_backfill_leaves_out_a_call_that_came_after_its_request(
     await asyncio.sleep(STEP)
     (backfill,) = await site.items("/jobs/pay/backfills")
     assert (backfill["succeeded"], backfill["uncertain"], len(site.called())) == (1, 1, 2)
+    assert backfill["state"] == "failed"
 
 
 @story

@@ -3328,7 +3328,7 @@ export interface components {
             repair: boolean;
             /** Repeat Uncertain */
             repeat_uncertain: boolean;
-            /** @description `failed` if it has ended with failed or blocked periods. */
+            /** @description `failed` if it has ended with failed, blocked or uncertain periods. */
             state: components["schemas"]["BackfillState"];
             /** Succeeded */
             succeeded: number;

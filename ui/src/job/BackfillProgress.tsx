@@ -20,10 +20,10 @@ export function BackfillSummary({
   const { state, total, succeeded, failed, blocked, uncertain } = progress;
   return (
     <>
-      {state === "failed" && failed === 0 && blocked > 0 ? (
+      {state === "failed" && failed === 0 && blocked + uncertain > 0 ? (
         <span className="state tone-warn">
           <IconHourglass size={14} stroke={2.25} aria-hidden="true" />
-          Blocked
+          {blocked > 0 ? "Blocked" : "Incomplete"}
         </span>
       ) : (
         <StateBadge state={state === "running" ? "claimed" : state} />

@@ -68,7 +68,8 @@ class BackfillOut(TypedDict):
     id: str
     job_id: str
     state: Annotated[
-        BackfillState, Field(description="`failed` if it has ended with failed or blocked periods.")
+        BackfillState,
+        Field(description="`failed` if it has ended with failed, blocked or uncertain periods."),
     ]
     first: Annotated[Instant, Field(description="The first scheduled time in the range.")]
     last: Instant

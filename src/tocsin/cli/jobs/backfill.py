@@ -242,7 +242,7 @@ def format_result(found: Item) -> Text:
 
 def _describe_progress(found: Item) -> str:
     if not found["total"]:
-        return "nothing to run"
+        return "no period ran" if found.get("uncertain") else "nothing to run"
     text = f"{found['succeeded']:,} of {count_periods(found['total'])} succeeded"
     others = {"failed": found["failed"], "blocked by a parent": found["blocked"]}
     return ", ".join([text, *(f"{count:,} {words}" for words, count in others.items() if count)])

@@ -236,7 +236,7 @@ def end_if_done(backfill: Backfill, now: Millis) -> Backfill:
     hopeless = backfill.failed_in_a_row >= MAX_FAILURES_IN_A_ROW or backfill.failed >= MAX_FAILURES
     if backfill.remaining and not hopeless:
         return backfill
-    incomplete = backfill.failed or backfill.blocked
+    incomplete = backfill.failed or backfill.blocked or backfill.uncertain
     return _end(backfill, BackfillState.FAILED if incomplete else BackfillState.SUCCEEDED, now)
 
 
