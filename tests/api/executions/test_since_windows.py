@@ -285,3 +285,121 @@ async def test_a_window_begins_at_the_newest_period_that_has_been_done_or_uncert
             newest = max(newest, await find_newest_covered(api, reruns=reruns))
     assert compared >= 3
     assert newest > NOW
+
+
+class Payments(Receiver):
+    """An ``at_most_once`` job whose lost calls did nothing, which only its owner can find out."""
+
+    def __init__(self, api):
+        super().__init__(api)
+        self.lost = []
+        """The windows that no run may touch unless the owner asks for a repeat."""
+
+    async def do(self, step):
+        """Take a step ``action`` or ``action:result``. The result is that of its first call."""
+        (action, _, result), api = step.partition(":"), self.api
+        api.clock.now += MINUTE
+        repeat = action.endswith("!")
+        match action.removesuffix("!").split():
+            case ["hour"]:
+                api.clock.now += HOUR - api.clock.now % HOUR
+            case ["miss"]:
+                api.clock.now += 3 * HOUR
+            case ["pause"]:
+                await api.ask("POST", f"{JOB}/pause")
+                api.clock.now += 2 * HOUR
+                await api.ask("POST", f"{JOB}/resume")
+            case ["trigger"]:
+                await self.trigger()
+            case ["for", hours]:
+                await self.trigger(fire_time=format_instant(NOW + int(hours) * HOUR))
+            case ["bulk"]:
+                body = {"since": format_instant(NOW), "repeat_uncertain": repeat}
+                await api.ask("POST", f"{EXECUTIONS}:retry", json=body)
+            case ["backfill"]:
+                body = {"from": format_instant(NOW + 1), "repeat_uncertain": repeat}
+                assert (await api.client.post(f"{JOB}/backfills", json=body)).status_code != 500
+            case ["repair"]:
+                await api.client.post(f"{JOB}/repairs")
+            case ["switch"]:
+                await api.ask("PATCH", JOB, json={"delivery": "at_least_once"})
+                self.lost.clear()
+            case _:
+                raise ValueError(step)
+        await self.drain(result, repeat=repeat)
+
+    async def drain(self, result="", *, repeat=False):
+        idle = 0
+        while idle < 2:
+            self.api.clock.now += 1_000
+            await self.start()
+            idle = 0 if self.running else idle + 1
+            while self.running:
+                start, end = self.running[0][1]
+                taken = [*self.processed, *(() if repeat else self.lost)]
+                assert not [span for span in taken if max(span[0], start) < min(span[1], end)]
+                if result == "lose":
+                    self.lost.append((start, end))
+                    await self.lose(0)
+                else:
+                    await self.finish(ok=result != "fail")
+                result = ""
+
+    async def follow_advice(self):
+        """Repair, and run what it lists, until all time so far is done exactly once."""
+        await self.do("hour")
+        end = self.processed[-1][1]
+        await self.do("repair")
+        followed = []
+        while remaining := (await self.api.ask("POST", f"{JOB}/repairs:preview")).json()[
+            "remaining"
+        ]:
+            command = remaining[0]["advice"].split("`")[1]
+            assert command not in followed, "the advice has had no effect"
+            followed.append(command)
+            if "--for" in command:
+                await self.trigger(fire_time=command.split("--for ")[1])
+            else:
+                self.api.clock.now += 1
+                await self.api.client.post(f"{EXECUTIONS}/{command.split()[-1]}/retry")
+            await self.drain(repeat=True)
+        assert (self.gaps(), max(until for _, until in self.processed) >= end) == ([], True)
+
+
+async def check_payments(api, steps):
+    await api.create(name="job", **WINDOWED | {"delivery": "at_most_once", "overlap": "queue"})
+    payments = Payments(api)
+    for step in steps:
+        await payments.do(step)
+    await payments.follow_advice()
+
+
+@pytest.mark.parametrize(
+    "steps",
+    [
+        "hour:lose,hour:lose,hour:fail,hour",
+        "trigger,hour:lose,backfill!",
+        "trigger,hour:lose,for 1!",
+        "pause,hour:lose,for 3!",
+        "miss:lose,for 3!",
+        "hour:fail,hour:lose,for 2!",
+        "hour:fail,hour:lose,for 1!",
+        "pause,hour:lose,for 2!,bulk!",
+        "hour:fail,trigger:lose,backfill!",
+        "pause,hour:lose,switch",
+        "pause,trigger:lose,hour,switch,bulk",
+    ],
+)
+async def test_the_advice_of_a_repair_does_an_uncertain_window_exactly_once(api, steps):
+    await check_payments(api, steps.split(","))
+
+
+@pytest.mark.parametrize(
+    "seed", [0, 1, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(2, 30))]
+)
+async def test_no_sequence_of_failures_and_remedies_repeats_or_loses_a_window(api, seed):
+    rng = random.Random(seed)
+    actions = "hour hour hour trigger trigger miss pause bulk bulk! backfill backfill! repair"
+    results = ["ok", "fail", "lose", "lose"]
+    steps = [f"{rng.choice(actions.split())}:{rng.choice(results)}" for _ in range(12)]
+    await check_payments(api, steps)

@@ -161,7 +161,8 @@ class _Planner:
 
     def _find_obstacle(self, job: Job, period: Period) -> str | None:
         if period.state is PeriodState.UNCERTAIN:
-            return f"Check whether the target did this work. If not, {_how_to_run(job, period)}."
+            how = self._how_to_repeat(job, period)
+            return f"Check whether the target did this work. If not, {how}."
         if period.state is PeriodState.UNKNOWN:
             return f"Tocsin cannot tell whether this was done. If not, {_how_to_run(job, period)}."
         if period.state not in _REPAIRABLE:
@@ -182,6 +183,14 @@ class _Planner:
         ):
             return "The job no longer accepts the parameters of this run. Trigger it with others."
         return None
+
+    def _how_to_repeat(self, job: Job, period: Period) -> str:
+        """Prefer a retry of an uncertain period's call, which does the other periods in it too."""
+        if (call := period.uncertain_call) and find_window(call):
+            own = self._load(job, self._reader.find_periods_of(job, [call])[call.id])
+            if own.uncertain_call and own.uncertain_call.id == call.id:
+                return f"run `tocsin executions retry {call.id}`"
+        return _how_to_run(job, period)
 
     def _add_parents(self, node: _Node) -> None:
         job, period = node.job, node.period
@@ -254,8 +263,6 @@ def _describe_block(node: _Node, need: Need) -> str:
 
 
 def _how_to_run(job: Job, period: Period) -> str:
-    if (call := period.uncertain_call) and find_window(call):  # Only a retry keeps the window.
-        return f"run `tocsin executions retry {call.id}`"
     if period.key.is_regular or not period.runs:
         time = format_local_time(period.key.time, job.spec.schedule.timezone)
         return f"run `tocsin jobs trigger {job.name} --for {time}`"

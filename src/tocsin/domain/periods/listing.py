@@ -72,7 +72,11 @@ def find_unsettled(
     found: list[Period] = []
     batches = _read_batches(reader, job, first, PeriodKey(last + 1), limit + 1, unsettled=True)
     for number, (periods, following) in enumerate(batches, 1):
-        found += (period for period in periods if period.state in UNSETTLED and period.runs)
+        found += (
+            period
+            for period in periods
+            if period.state in UNSETTLED and (period.runs or period.uncertain_call)
+        )
         if len(found) > limit or (number == MAX_BATCHES and following):
             return found[:limit], False
     return found, True

@@ -54,7 +54,8 @@ class PeriodReader(Protocol):
         """Find the newest periods with executions in ``[first, last]``, from about ``limit`` rows.
 
         They include those whose run a parent's success is about to create.
-        With ``unsettled``, periods that cannot be in progress, open or uncertain may be left out.
+        With ``unsettled``, periods that cannot be in progress, open or uncertain may be left out,
+        and those in the window of an uncertain call count even without executions.
         """
 
     def load_execution(self, execution_id: str) -> Execution | None:

@@ -1,7 +1,7 @@
 """What the states of periods mean for ``{{ since }}`` windows."""
 
+from collections.abc import Iterable
 from contextlib import suppress
-from itertools import takewhile
 
 from msgspec.structs import replace
 
@@ -13,9 +13,9 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import list_newest_times
 from tocsin.domain.periods.parents import Standing, check_period
-from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.reader import KeyPage, PeriodReader
 from tocsin.domain.periods.series import pack_times
-from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.domain.periods.state import Period, PeriodState, has_unknown_outcome
 
 MAX_COVERED = 1_000
 """Of a longer window, only this many of the newest periods are checked. The others stay open."""
@@ -55,13 +55,47 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
     return max([floor, *covered])
 
 
-def find_repeat_start(reader: PeriodReader, job: Job, run: Execution) -> Millis | None:
-    """Return where a run's window begins without the periods at its start that are done."""
-    if (window := find_window(run)) is None:
+def find_repeat_start(
+    reader: PeriodReader, job: Job, rerun: Execution, period: Period
+) -> Millis | None:
+    """Return where a rerun's window begins, if an unsuccessful call had one that included it.
+
+    New windows begin after that call, so only reruns can do its time. A retry or repair takes as
+    much of it as no other run has taken. ``period`` is as it would be without the rerun.
+    """
+    call = period.decided_by
+    is_undone = period.state in {PeriodState.UNCERTAIN, PeriodState.OPEN}
+    if not is_undone or call is None or (window := find_window(call)) is None:
         return None
-    periods = _load_periods_between(reader, job, *window)
-    done = list(takewhile(lambda period: period.state is PeriodState.DONE, periods))
-    return done[-1].key.time if done and len(periods) < MAX_COVERED else window[0]
+    for earlier in reversed(_load_periods_between(reader, job, window[0], rerun.logical_time)):
+        is_other_period = earlier.key.is_regular and rerun.retry_of is None
+        if is_other_period or _is_taken_from(call, earlier):
+            return earlier.key.time
+    return window[0]
+
+
+def _is_taken_from(call: Execution, period: Period) -> bool:
+    """Whether another run is doing a period in a call's window, or may have done it since."""
+    if period.state not in {PeriodState.DONE, PeriodState.UNCERTAIN}:
+        return period.state is PeriodState.IN_PROGRESS
+    run = period.decided_by
+    return run is not None and run.id != call.id and (run.finished_at or 0) >= call.fire_time
+
+
+def add_uncertain_times(
+    page: KeyPage, job: Job, runs: Iterable[Execution], last: Millis, limit: int
+) -> KeyPage:
+    """Add the scheduled times up to ``last`` in the windows of runs with an unknown outcome."""
+    found, first = page
+    keys = set(found)
+    windows = filter(None, (find_window(run) for run in runs if has_unknown_outcome(job, run)))
+    with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+        for since, end in sorted(set(windows), reverse=True):
+            start, until = max(first, since + 1), min(last, end - 1)
+            times = list_newest_times(job.spec.schedule, start, until, limit)
+            keys.update(map(PeriodKey, times))
+            first = times[0] if len(times) == limit else first
+    return KeyPage(keys, first)
 
 
 def _load_periods_between(

@@ -24,7 +24,6 @@ from tocsin.domain.executions.model import (
 )
 from tocsin.domain.executions.output import OutputChunk
 from tocsin.domain.executions.run_context import update_context
-from tocsin.domain.executions.since_windows import find_window
 from tocsin.domain.formats import PAST_TRIGGER, SUPERSESSION
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
@@ -39,7 +38,6 @@ from tocsin.domain.periods.repeats import (
     find_repeats,
 )
 from tocsin.domain.periods.warnings import warn_of_trigger
-from tocsin.domain.periods.windows import find_repeat_start
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey
@@ -311,6 +309,10 @@ class ExecutionService(AuditedService[_Store]):
             original_fire_time=period.key.time,
             context=retry_context(Repeat(before, period), job),
         )
+        is_uncertain = period.uncertain_call is not None and before.state is not State.SUCCEEDED
+        if not before.is_custom and (is_uncertain or not named):
+            # A part of its window may have been done since.
+            execution = replace(execution, context=update_context(execution.context, since=None))
         if named:
             check = NamedPeriod(
                 key=period.key,
@@ -320,13 +322,6 @@ class ExecutionService(AuditedService[_Store]):
         else:
             find_duplicate = partial(find_covering_run, accepted_until=accepted_until)
             check = NamedPeriod(key=period.key, find_duplicate=find_duplicate)
-            if not before.is_custom:  # A part of its window may have been done since.
-                since = None
-                if period.uncertain_call and find_window(before):  # New windows begin after it.
-                    find_start = partial(find_repeat_start, job=job, run=before)
-                    since = await self._store.read_periods(find_start, now=now)
-                context = update_context(execution.context, since=since)
-                execution = replace(execution, context=context)
             if needs_parents(job, period):
                 execution = await_parents(execution, now, period.needs)
         entry = self._audit_entry(

@@ -1,23 +1,28 @@
 """Storage of the parameters and windows of runs: see ``domain.executions.since_windows``."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select, update
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind
-from tocsin.domain.executions.run_context import context_to_text
+from tocsin.domain.executions.run_context import context_to_text, update_context
 from tocsin.domain.executions.since_windows import bind_context, find_window, first_window_start
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import has_unknown_outcome
-from tocsin.domain.periods.windows import bind_covered_periods, find_first_start
+from tocsin.domain.periods.windows import bind_covered_periods, find_first_start, find_repeat_start
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
 from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.periods.evidence import load_periods
 from tocsin.store.sql.periods.reader import read_periods_in
+from tocsin.store.sql.periods.runs import load_runs
 
 _covered, _run = job_windows.c.covered_until, executions.c
 
@@ -58,6 +63,9 @@ def bind_claims(tx: Transaction, claims: list[Claim], now: Millis) -> list[Claim
     bound, rows = [], []
     for claim in claims:
         run = bind_context(claim.execution, claim.job, covered.get(claim.job.id))
+        is_new = find_window(claim.execution) is None and find_window(run) is not None
+        if is_new and run.original_fire_time and covered[claim.job.id] >= run.logical_time:
+            run = _bind_repeat(conn, reader, run, claim.job)
         if claim.job.spec.after:
             run = bind_covered_periods(reader, run, claim.job)
         bound.append(Claim(execution=run, job=claim.job))
@@ -66,6 +74,19 @@ def bind_claims(tx: Transaction, claims: list[Claim], now: Millis) -> list[Claim
     if rows:
         conn.execute(_SET_CONTEXT, rows)
     return bound
+
+
+def _bind_repeat(conn: Connection, reader: PeriodReader, rerun: Execution, job: Job) -> Execution:
+    """Adjust the window of a rerun whose time the job has covered."""
+    key = reader.find_periods_of(job, [rerun])[rerun.id]
+    ended = [run for run in load_runs(conn, job.id, [key]) if not run.live]
+    with suppress(ValueError):  # An unknown time zone must not fail the claims of other jobs.
+        period = load_periods(
+            conn, job, [key], ended, for_children=False, list_unstarted=lambda _: [], now=reader.now
+        )[key]
+        if (since := find_repeat_start(reader, job, rerun, period)) is not None:
+            return replace(rerun, context=update_context(rerun.context, since=since))
+    return rerun
 
 
 def _load_covered(

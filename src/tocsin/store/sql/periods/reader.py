@@ -18,6 +18,7 @@ from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
 from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.domain.periods.windows import add_uncertain_times
 from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.sources.model import Source
 from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
@@ -37,6 +38,7 @@ from tocsin.store.sql.periods.runs import (
     load_newest_successes,
     load_runs,
     load_runs_of_jobs,
+    load_uncertain_calls,
 )
 from tocsin.store.sql.sources.rows import SourceLookup
 
@@ -109,7 +111,11 @@ class SqlPeriodReader(PeriodReader):
         )
         keys = self.find_periods_of(job, runs)
         expected = {key for key in unstarted if first <= key.time <= last}
-        return KeyPage({keys[run.id] for run in runs} | expected, first)
+        page = KeyPage({keys[run.id] for run in runs} | expected, first)
+        if unsettled and job.spec.target.uses_since:
+            later = load_uncertain_calls(self._conn, job, [last + 1])
+            return add_uncertain_times(page, job, [*runs, *later], last, limit)
+        return page
 
     def _list_unstarted(self, job: Job) -> list[PeriodKey]:
         """Return the periods whose success of a job's first parent has yet to reach the job."""

@@ -167,10 +167,16 @@ def load_newest_runs(
 def load_windows(conn: Connection, job: Job, times: Sequence[Millis]) -> list[Execution]:
     """Load the unfinished, successful and uncertain runs that follow ascending times closely."""
     found = _load_following(conn, _COVERING, job.id, times, WINDOWS_READ)
-    if job.spec.delivery is DeliveryMode.AT_MOST_ONCE:
-        calls = _load_following(conn, _UNCONFIRMED, job.id, times, UNCONFIRMED_READ)
-        found += (run for run in calls if has_unknown_outcome(job, run))
+    found += load_uncertain_calls(conn, job, times)
     return sorted(found, key=lambda run: run.logical_time)
+
+
+def load_uncertain_calls(conn: Connection, job: Job, times: Sequence[Millis]) -> list[Execution]:
+    """Load those of ``load_windows`` that have an unknown outcome."""
+    if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE:
+        return []
+    calls = _load_following(conn, _UNCONFIRMED, job.id, times, UNCONFIRMED_READ)
+    return [run for run in calls if has_unknown_outcome(job, run)]
 
 
 def _load_following(
