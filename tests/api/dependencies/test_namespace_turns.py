@@ -5,7 +5,6 @@ import pytest
 from tests.api.dependencies.driver import instant, site
 from tests.api.dependencies.families import (
     EARLIER,
-    ON_SQLITE,
     check_all,
     create_family,
     small_limits,
@@ -74,7 +73,6 @@ async def test_waits_end_in_turn(site):
     assert await count_before_the_other(site, "state = 'skipped'") < MANY // 2
 
 
-@ON_SQLITE
 async def test_children_follow_an_edit_while_another_parent_is_edited_again_and_again(site):
     api = site.api
     await create_families(site, "0 1 * * *")

@@ -4,6 +4,7 @@ A function that takes a ``Transaction`` may cause alerts or affect other jobs. O
 ``Connection`` cannot.
 """
 
+from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -131,6 +132,14 @@ class Transaction:
     """The links that were searched for cycles after an earlier attempt, with their tokens."""
     alerts: AlertWork = field(default_factory=AlertWork)
     dependencies: DependencyWork | None = None
+    counter_changes: Counter[str] = field(default_factory=Counter)
+    """Those of edited jobs. Counter rows are contended, so they are locked after the last job."""
+
+    def write_counters(self) -> None:
+        """Apply ``counter_changes``."""
+        if self.counter_changes:
+            self.statements.add_to_counters(self.conn, self.counter_changes)
+            self.counter_changes.clear()
 
     def dependency_work(self, now: Millis) -> DependencyWork:
         """Return the work for dependencies. Until the first call, their lock is not needed."""

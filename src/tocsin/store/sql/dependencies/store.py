@@ -187,6 +187,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         if due:
             waits.conclude(due)
 
+        tx.write_counters()
         lock_dependencies(conn)
         if work.children:
             linked = links.save(work.children.values(), now, tx.searched)

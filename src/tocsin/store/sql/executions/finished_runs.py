@@ -71,6 +71,7 @@ def finish_transaction(
 ) -> DependencyChanges | None:
     """Act on what is noted in ``tx``. Children come first, because their runs may end too."""
     changes = None if tx.dependencies is None else update_children(tx, tx.dependencies)
+    tx.write_counters()
     update_incidents(tx)
     if tx.alerts.ended:
         queue_output_messages(tx, tx.alerts.ended)

@@ -326,8 +326,7 @@ class SqlJobs(SqlLargeWrites, JobStore):
         record_outcomes(tx, ended)
         self._signal_job_change(tx, job, status, now, audit)
         note_job_change(tx, job, old.name, old.spec, now)
-        # Last: counter rows are contended, so their holder must not wait for other locks.
-        self._statements.add_to_counters(conn, changes)
+        tx.counter_changes.update(changes)
         write_audit(conn, self._statements, audit)
         return ended
 
