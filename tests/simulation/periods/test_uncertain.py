@@ -166,3 +166,21 @@ async def test_a_parent_does_not_start_the_uncertain_period_of_an_unscheduled_ch
     await site.abort("pay", {"fire_time": "2027-01-10"})
     await site.trigger("load", "2027-01-10")
     assert site.called() == ["pay", "load"]
+
+
+@pytest.mark.parametrize("change", ["pause", "edit"])
+@story
+async def test_a_lost_call_alerts_although_its_job_was_changed_meanwhile(site, change):
+    await site.add_job("pay", NIGHTLY, **ONCE)
+    site.slow.add("pay")
+    await site.visit(NIGHTS[0])
+    if change == "pause":
+        await site.post("/jobs/pay/pause")
+    else:
+        await site.require("PATCH", "/jobs/pay", {"schedule": {"cron": "0 2 1 * *"}})
+    await site.world.kill()
+    await site.world.restart()
+    if change == "pause":
+        await site.act("/jobs/pay/resume")
+    await asyncio.sleep(STEP)
+    assert await site.down() == {"pay": "failed"}

@@ -98,11 +98,13 @@ def rescue_execution(execution: Execution, job: Job | None, *, node: str, now: M
         attempt = lost_attempt(execution, node=node, now=now)
         after = replace(execution, attempts=(*execution.attempts, attempt))
     reason = cancellation_reason(execution, job)
+    at_most_once = job is not None and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
+    if started and at_most_once and reason in {Reason.PAUSED, Reason.CHANGED}:
+        reason = None  # No further attempt is left to cancel, and the unknown outcome must alert.
     if reason is not None:
         return close_execution(after, State.CANCELLED, reason, now)
     if not started:
         return mark_pending(after, starts_at)
-    at_most_once = job is not None and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
     if at_most_once or count_consecutive_lost(after.attempts) >= MAX_LOST_IN_A_ROW:
         return close_execution(after, State.FAILED, Reason.LOST, now)
     return mark_pending(after, now)
