@@ -1,22 +1,27 @@
 """No transaction matches for long. What it postpones is matched in the background, and alerts."""
 
 import asyncio
+from unittest.mock import AsyncMock
 
 import pytest
 from msgspec.structs import replace
 
 from tests.support import drive
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import HOUR, MINUTE, NOW, every
-from tests.support.monitors import report
+from tests.support.build import HOUR, MINUTE, NOW, every, fail, succeed
+from tests.support.monitors import monitor, report
 from tocsin.domain.alerts import selectors
 from tocsin.domain.alerts.incident import Severity
-from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence
 from tocsin.domain.alerts.selectors import STEP_COST, SubjectSelector
+from tocsin.domain.alerts.subjects import as_subject
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.instant import SECOND
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
-from tocsin.store.sql.alerts import policies
+from tocsin.store.sql.alerts import background_matching, policies
+from tocsin.store.sql.alerts import store as alert_store
 from tocsin.store.sql.alerts.incidents import REVIEW_RETRY
 
 FAILED, SUCCEEDED = ReportStatus.FAILED, ReportStatus.SUCCEEDED
@@ -74,7 +79,7 @@ async def test_a_failure_is_matched_outside_its_transaction_and_delays_no_other(
     assert tried == []
 
 
-async def test_a_recovery_does_not_overtake_a_failure_that_waits(desk):
+async def test_a_failure_that_waits_is_notified_and_its_recovery_does_not_overtake_it(desk):
     await add_patterns(desk)
     await desk.monitor("it")
     await says(desk, FAILED, "it")
@@ -82,6 +87,7 @@ async def test_a_recovery_does_not_overtake_a_failure_that_waits(desk):
     await match_in_background(desk)
     await desk.check_monitors()
     assert [view.state.closing for view in await desk.incidents()] == ["recovered"]
+    assert desk.news() == ["ops closed"]
 
 
 async def test_subjects_without_room_to_wait_cause_no_endless_loop(desk, monkeypatch):
@@ -146,3 +152,72 @@ async def test_a_long_call_is_reported_by_a_later_step(desk):
     await match_in_background(desk)
     assert await detector.step(NOW + 5 * MINUTE) == 1
     assert await desk.down() == {1: ["it"]}
+
+
+async def test_a_sweep_before_the_stored_failure_does_not_lose_the_recovery(desk):
+    for prefix in "xyz":
+        await add_patterns(desk, prefix)
+    await desk.rule(skipped_percent=50)
+    await desk.store.refresh_policies()
+    await drive.join(desk.store)
+    await desk.job("it", schedule=every(HOUR), retry=RetryPolicy(max_attempts=1))
+    for end in (fail, succeed):
+        now = desk.clock.now()
+        claim = await drive.claim_one(desk.store, now)
+        await drive.record(desk.store, end(claim, now + 1), now=now + 1)
+        desk.clock.pass_by(HOUR if end is fail else SECOND)
+    await match_in_background(desk)
+    await desk.wait(MINUTE)
+    await desk.step()
+    assert [view.state.closing for view in await desk.incidents()] == ["recovered"]
+
+
+@pytest.mark.parametrize("names", [["a"] * 4, ["a", "b", "c", "d"]], ids=["signals", "subjects"])
+async def test_a_namespace_with_much_waiting_hides_no_other(desk, monkeypatch, names):
+    monkeypatch.setattr(selectors, "MAX_WAITING", 1)
+    monkeypatch.setattr(background_matching, "MAX_WAITING", 1)
+    monkeypatch.setattr(alert_store, "BATCH", 1)
+    monkeypatch.setattr(background_matching.BackgroundMatcher, "start", lambda _: None)
+    for prefix in "wxyz":
+        await add_patterns(desk, prefix)
+    for name in dict.fromkeys(names):
+        await desk.monitor(name)
+    for name in names:
+        await says(desk, FAILED, name)
+    await desk.monitor("quiet", namespace="other")
+    with monkeypatch.context() as busy:
+        busy.setattr(policies.StoredPolicies, "admits", lambda *_: False)
+        await says(desk, FAILED, "quiet")
+    for _ in names:
+        desk.clock.pass_by(SECOND)
+        await desk.store.process_alerts(now=desk.clock.now())
+    assert await desk.store.count_open_incidents("other") == 1
+
+
+async def test_after_an_edit_many_subjects_are_matched_in_one_turn(desk, monkeypatch):
+    await add_patterns(desk)
+    subjects = [as_subject(monitor(f"it-{number}")) for number in range(20)]
+    before = (await desk.store.refresh_policies())["default"]
+    for subject in subjects:
+        before.rule_for(subject)
+    await desk.quiet(scope=SubjectSelector(names=("i?",)))
+    after = (await desk.store.refresh_policies())["default"]
+    assert not any(after.selectors.try_match(subject, 0)[0] for subject in subjects)
+    pause = AsyncMock()
+    monkeypatch.setattr(background_matching, "pause_for_store", pause)
+    await match_in_background(desk)
+    assert pause.await_count == 1
+
+
+async def test_recurring_silences_are_not_evaluated_for_each_incident(desk, monkeypatch):
+    await desk.quiet(recurring=every(HOUR), duration=MINUTE)
+    names = [f"it-{number}" for number in range(10)]
+    for name in names:
+        await desk.monitor(name)
+    active_until, calls = Silence.active_until, []
+    monkeypatch.setattr(
+        Silence, "active_until", lambda *args: calls.append(args) or active_until(*args)
+    )
+    await says(desk, FAILED, *names)
+    assert len(await desk.incidents()) == len(names)
+    assert len(calls) == 1

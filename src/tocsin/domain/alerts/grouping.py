@@ -92,6 +92,8 @@ class GroupingResult:
     pauses: dict[str, JobPauseRequest] = field(default_factory=dict)
     reviews: set[str] = field(default_factory=set)
     """The open incidents that a paused or deleted subject has left, with its rule and channels."""
+    last_open: dict[str, IncidentState] = field(default_factory=dict)
+    """The incidents that were changed and then closed, as they were before closing, by id."""
 
 
 def apply_signals(
@@ -177,6 +179,8 @@ class _IncidentGrouper:
             subject = replace(subject, recovered_at=min(signal.at, self._now), set_aside=set_aside)
             state = replace(state, down=state.down - 1)
             if state.down <= 0:
+                if state.id in self.result.incidents:
+                    self.result.last_open[state.id] = self.result.incidents[state.id]
                 state = close_incident(state, closing, self._now)
                 state = replace(state, dismissal=signal.dismissal)
             elif set_aside:

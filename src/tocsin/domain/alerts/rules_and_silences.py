@@ -119,6 +119,18 @@ class Silence:
         return start if start is not None and start < (self.ends_at or FOREVER) else None
 
 
+class _SilenceTimes:
+    """The ``active_until`` of some silences at an instant, and when one next starts or ends."""
+
+    def __init__(self, silences: Sequence[Silence], now: Millis) -> None:
+        self.at = now
+        self.ends = [silence.active_until(now) for silence in silences]
+        changes = (
+            end or silence.next_start(now) for silence, end in zip(silences, self.ends, strict=True)
+        )
+        self.next_change = min((time for time in changes if time is not None), default=None)
+
+
 @dataclass(frozen=True, kw_only=True, slots=True)
 class RunLimits:
     """The strictest limits on the runs of jobs among a set of alert rules."""
@@ -205,6 +217,7 @@ class AlertPolicy:
     """The namespace's policy before an edit, whose matches need not be found again."""
     selectors: Selectors = field(init=False, repr=False, compare=False)
     """The filters of the rules, then those of the silences."""
+    _times: _SilenceTimes | None = field(default=None, init=False, repr=False, compare=False)
 
     def __post_init__(self, previous: "AlertPolicy | None") -> None:
         scopes = [rule.scope for rule in self.rules] + [silence.scope for silence in self.silences]
@@ -215,10 +228,19 @@ class AlertPolicy:
         """Return the first rule that matches a job or monitor, or the default rule."""
         return self._find_matching(subject)[0]
 
-    def _find_matching(self, subject: Subject) -> tuple[Rule, list[Silence]]:
+    def _find_matching(self, subject: Subject) -> tuple[Rule, list[int]]:
+        """Return a subject's rule, and the indexes of its silences."""
         found, rules = self.selectors.find_matching(subject), len(self.rules)
         rule = self.rules[found[0]] if found and found[0] < rules else DEFAULT_RULE
-        return rule, [self.silences[index - rules] for index in found if index >= rules]
+        return rule, [index - rules for index in found if index >= rules]
+
+    def _silence_times(self, now: Millis) -> _SilenceTimes:
+        # Remembered, because 1,000 recurring silences are too slow to evaluate for each alert.
+        times = self._times
+        if times is None or not times.at <= now < (times.next_change or FOREVER):
+            times = _SilenceTimes(self.silences, now)
+            object.__setattr__(self, "_times", times)
+        return times
 
     def evaluate(self, subject: Subject, overrides: Sequence[str] | None, now: Millis) -> Alert:
         """Determine the rule, severity, channels and silence for a failing job or monitor.
@@ -232,11 +254,12 @@ class AlertPolicy:
         channels = self.resolve_channels(named)
         if channels and (boards := [one.channel for one in self.boards if one.applies_to(subject)]):
             channels = self.resolve_channels([*channels, *boards])
+        times, rank = self._silence_times(now), SEVERITY_RANK[severity]
         ends = [
             until
-            for silence in silences
-            if (silence.passes is None or SEVERITY_RANK[severity] < SEVERITY_RANK[silence.passes])
-            and (until := silence.active_until(now)) is not None
+            for index in silences
+            if (until := times.ends[index]) is not None
+            and ((passes := self.silences[index].passes) is None or rank < SEVERITY_RANK[passes])
         ]
         return Alert(
             subject=subject,
@@ -268,5 +291,4 @@ class AlertPolicy:
 
     def next_silence_change(self, now: Millis) -> Millis | None:
         """Return when a silence next starts or ends."""
-        times = (silence.active_until(now) or silence.next_start(now) for silence in self.silences)
-        return min((time for time in times if time is not None), default=None)
+        return self._silence_times(now).next_change

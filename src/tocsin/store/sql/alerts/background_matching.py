@@ -5,27 +5,25 @@ from collections.abc import Callable
 
 from sqlalchemy import Connection
 
-from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.alerts.selectors import MAX_WAITING, STEP_COST, Selectors
 from tocsin.store.port.pauses import pause_for_store
 from tocsin.store.sql.alerts.policies import loaded_policies
 from tocsin.store.sql.alerts.signals import subjects_with_deferred_signals
 
+SUBJECT_COST = 50
+"""The steps that a subject takes besides its filters."""
+
 
 def find_ready_subjects(conn: Connection, limit: int) -> list[str]:
     """Like ``subjects_with_deferred_signals``, without those that have yet to be matched."""
-    busy = [selectors for selectors, _ in _list_turns()]
+    busy = _list_busy()
     ids = subjects_with_deferred_signals(conn, limit + MAX_WAITING * len(busy))
     return [key for key in ids if not any(other.is_waiting(key) for other in busy)][:limit]
 
 
-def _list_turns() -> list[tuple[Selectors, Subject]]:
-    """Return the subject of each namespace that has waited longest."""
-    return [
-        (policy.selectors, subject)
-        for policy in loaded_policies()
-        if (subject := policy.selectors.next_waiting())
-    ]
+def _list_busy() -> list[Selectors]:
+    """Return the filters of each namespace that has waiting subjects."""
+    return [policy.selectors for policy in loaded_policies() if policy.selectors.next_waiting()]
 
 
 class BackgroundMatcher:
@@ -37,7 +35,7 @@ class BackgroundMatcher:
 
     def start(self) -> None:
         """Begin if a subject is waiting."""
-        if (self._task is None or self._task.done()) and _list_turns():
+        if (self._task is None or self._task.done()) and _list_busy():
             self._task = asyncio.create_task(self._run(), name="alert-matching")
 
     async def stop(self) -> None:
@@ -48,9 +46,11 @@ class BackgroundMatcher:
             await asyncio.wait([task])
 
     async def _run(self) -> None:
-        while turns := _list_turns():
-            for selectors, subject in turns:
-                is_done, _ = selectors.try_match(subject, STEP_COST)
-                if is_done and not selectors.next_waiting():
+        while busy := _list_busy():
+            for selectors in busy:
+                left = STEP_COST
+                while left > 0 and (subject := selectors.next_waiting()):
+                    _, left = selectors.try_match(subject, left - SUBJECT_COST)
+                if not selectors.next_waiting():
                     self._on_matched()
                 await pause_for_store()

@@ -107,7 +107,7 @@ def request_full_sweep(tx: Transaction, at: Millis) -> None:
     work.sweep_at = min(work.sweep_at, at)
 
 
-def store_signals(conn: Connection, found: Sequence[Signal]) -> None:
+def store_signals(conn: Connection, found: Sequence[Signal], *, min_position: Millis = 0) -> None:
     """Store health changes for a later retry, preserving their order per job or monitor.
 
     Clock skew and late reports make timestamps unreliable for ordering. The caller holds the row
@@ -116,7 +116,7 @@ def store_signals(conn: Connection, found: Sequence[Signal]) -> None:
     last = _last_signal_positions(conn, {signal.id for signal in found})
     rows = []
     for signal in found:
-        position = last[signal.id] = max(signal.at, last.get(signal.id, -1) + 1)
+        position = last[signal.id] = max(signal.at, min_position, last.get(signal.id, -1) + 1)
         data = SIGNAL.dump(signal)
         rows.append(
             {"at": position, "subject_id": signal.id, "sign": signal.sign.value, "data": data}
@@ -146,8 +146,14 @@ def find_alerting_subjects(conn: Connection, ids: Collection[str]) -> set[str]:
 
 def subjects_with_deferred_signals(conn: Connection, limit: int) -> list[str]:
     """Return the ids of the jobs and monitors with the oldest deferred health changes."""
-    oldest = select(signals.c.subject_id).where(_WAITS).order_by(signals.c.at).limit(limit)
-    return list(dict.fromkeys(conn.scalars(oldest)))
+    subjects = select(signals.c.subject_id).where(_WAITS).group_by(signals.c.subject_id)
+    return list(conn.scalars(subjects.order_by(func.min(signals.c.at)).limit(limit)).all())
+
+
+def find_deferred_subjects(conn: Connection, ids: Collection[str]) -> set[str]:
+    """Return those of the jobs and monitors that have deferred health changes."""
+    query = select(signals.c.subject_id).where(_WAITS, in_ids(signals.c.subject_id)).distinct()
+    return {key for part in sorted_chunks(ids) for key in conn.scalars(query, {"ids": part})}
 
 
 def pop_deferred_signals(conn: Connection, ids: Sequence[str]) -> list[Signal]:

@@ -56,6 +56,7 @@ from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
     add_signals,
     find_alerting_subjects,
+    find_deferred_subjects,
     lock_incidents,
     next_pause_requests,
     request_full_sweep,
@@ -126,7 +127,7 @@ class SqlAlerts(StoreBase, AlertStore):
                 if faults == MAX_FAILED_SUBJECTS:
                     break
         # Subjects that were only postponed again are no progress.
-        more = done and find_ready_subjects(tx.conn, BATCH) != ids
+        more = done and len(find_deferred_subjects(tx.conn, ids)) < len(ids)
         more |= review_due_incidents(tx, now)
         return AlertProcessingResult(more=more, pauses=next_pause_requests(tx.conn, paused))
 

@@ -35,6 +35,7 @@ from tocsin.store.sql.alerts.policies import load_policies
 from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
+    find_deferred_subjects,
     lock_incidents,
     request_full_sweep,
 )
@@ -236,7 +237,9 @@ def check_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     # A result locks the row too, which orders this check and that result.
     locked = query.with_for_update(of=job_deadlines, skip_locked=True)
     rows = conn.execute(locked, {"now": now}).all()
-    active = [row.job_id for row in rows if row.active]
+    # A check cannot see a stored failure, so it would not report the recovery. It stays due.
+    deferred = find_deferred_subjects(conn, ids)
+    active = [row.job_id for row in rows if row.active and row.job_id not in deferred]
     done = [row.job_id for row in rows if not row.active]
     for activity in load_activities(conn, tx.cache, active, now) if active else ():
         verdict = check_job(activity, now)

@@ -7,7 +7,8 @@ from itertools import count
 import structlog
 from sqlalchemy.exc import SQLAlchemyError
 
-from tocsin.domain.alerts.grouping import apply_signals
+from tocsin.domain.alerts.grouping import GroupingResult, apply_signals
+from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import SubjectInfo
@@ -69,13 +70,16 @@ def process_signals(
     done = True
     try:
         last = lock_incidents(conn)
-        signals = [*pop_deferred_signals(conn, ids), *new]
+        deferred = pop_deferred_signals(conn, ids)
+        signals = [*deferred, *new]
         infos, policies = (
             load_subjects(conn, tx.statements, tx.cache, signals),
             StoredPolicies(conn),
         )
         if postponed := _find_unmatched(signals, infos, policies):
-            store_signals(conn, [signal for signal in signals if signal.id in postponed])
+            # After a retry they go to the end of the queue, or they would hide the others.
+            unmatched = [signal for signal in signals if signal.id in postponed]
+            store_signals(conn, unmatched, min_position=0 if new else now)
             signals = [signal for signal in signals if signal.id not in postponed]
             infos = {key: info for key, info in infos.items() if key not in postponed}
             tx.alerts.wake |= bool(new)
@@ -89,6 +93,8 @@ def process_signals(
                 set_metadata(conn, LAST_INCIDENT, str(newest), if_value=str(last))
             save_memberships(conn, result.memberships.values())
             store_pause_requests(tx, result.pauses.values())
+            if overtaken := _find_overtaken(result, deferred):
+                save_incidents(tx, overtaken, stored.policies, now)
             save_incidents(tx, result.incidents.values(), stored.policies, now)
             for part in sorted_chunks(result.reviews):
                 request_review(tx, incidents.c.id.in_(part))
@@ -114,6 +120,16 @@ def _find_unmatched(
         and (info := infos.get(signal.id)) is not None
         and not policies.admits(info.namespace, info.build_subject(signal, signal.trouble))
     }
+
+
+def _find_overtaken(result: GroupingResult, deferred: Sequence[Signal]) -> list[IncidentState]:
+    """Return the open states of the incidents that ended while their failures were stored.
+
+    Only an incident that is saved while it is open gets a notification.
+    """
+    subjects = {signal.id for signal in deferred}
+    ids = {incident_id for incident_id, subject_id in result.memberships if subject_id in subjects}
+    return [state for state in result.last_open.values() if state.id in ids]
 
 
 def _generate_incident_ids(last: int, now: Millis, subject_id: str) -> Iterator[tuple[str, int]]:
