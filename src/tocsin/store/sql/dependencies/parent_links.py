@@ -122,7 +122,9 @@ class ParentLinks:
 
     def load(self, job_ids: Iterable[str]) -> dict[str, list[LinkedParent]]:
         """Load the parents of jobs, in the order of ``after``. Jobs without any are omitted."""
-        rows = self._load_rows(job_ids)
+        return self._load_parents(self._load_rows(job_ids))
+
+    def _load_parents(self, rows: Sequence[Link]) -> dict[str, list[LinkedParent]]:
         parent_jobs = self.load_jobs(row.parent_id for row in rows if row.kind == SubjectKind.JOB)
         watched = {
             one.monitor.id: one
@@ -223,12 +225,11 @@ class ParentLinks:
 
     def mark_edited(self, before: Job | Monitor, followed: Collection[str], now: Millis) -> bool:
         """Update the links to an edited parent; return whether any child has yet to follow it."""
-        conn = self._conn
-        children = list_child_ids(conn, before.id, len(followed) + 1)
-        if not children:
+        rows = self._read(_FIRST_LINKS, [{"of": before.id, "limit": len(followed) + 1}])
+        if not rows:
             return False
-        linked = self.load(children[:1])[children[0]]
-        (parent,) = (candidate for candidate in linked if candidate.id == before.id)
+        children = [row.job_id for row in rows]
+        (parent,) = self._load_parents(rows[:1])[children[0]]
         after = parent.subject or before
         edit: dict[str, Millis | None] = {}
         if before.spec.schedule != after.spec.schedule:
