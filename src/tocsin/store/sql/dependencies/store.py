@@ -64,8 +64,8 @@ BACKLOG_PER_TRANSACTION = 20
 EDITS_PER_TRANSACTION = 100
 """Children that follow an edit in its own transaction; fewer if they or their parents are large."""
 
-STALE_PER_TRANSACTION = 5
-"""The same for each later one. Beside a busy thread, each of a child's 15 statements takes 1 ms."""
+STALE_PER_TRANSACTION = 2
+"""The same for each later one. Beside a busy thread, each of a child's 15 statements takes 2 ms."""
 
 MAX_UNFINISHED_EDITS = 10
 """No child follows while so many parents have marks: it can add one, and readers load them all."""
