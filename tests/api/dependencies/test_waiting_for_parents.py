@@ -265,6 +265,22 @@ async def test_a_new_parent_counts_by_its_first_run(site):
     assert await site.end("load") == ["report"]
 
 
+@pytest.mark.parametrize("earlier_schedule", [None, "0 0 1 6 *"])
+async def test_a_parent_that_is_saved_at_a_scheduled_time_counts_by_its_first_run(
+    site, earlier_schedule
+):
+    """Its first run is at the following time, so a child would wait for this one in vain."""
+    await site.go("12T12:00")
+    await site.job("load", earlier_schedule or "0 * * * *")
+    await site.job("report", "30 * * * *", after=["load"])
+    if earlier_schedule:
+        await site.patch("load", schedule={"cron": "0 * * * *"})
+    assert await site.go("12T12:30") == []
+    assert await site.incidents() == []
+    await site.go("12T13:00")
+    assert await site.end("load") == ["report"]
+
+
 async def test_each_success_of_a_parent_without_a_schedule_starts_its_followers(site):
     await site.job("a")
     for name, parents in {"b": ["a"], "c": ["a"], "d": ["b", "c"]}.items():

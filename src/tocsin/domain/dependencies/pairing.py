@@ -57,6 +57,14 @@ def period_schedule(subject: Job | Monitor) -> Schedule | None:
     return None if isinstance(subject, Monitor) and schedule.interval else schedule
 
 
+def scheduled_from(subject: Job | Monitor, rescheduled_at: Millis | None) -> Millis:
+    """Return the earliest time for which a parent can have been due by its schedule."""
+    saved_at = rescheduled_at or subject.created_at
+    # A recurring job does not fire at the instant at which it is saved.
+    is_recurring = isinstance(subject, Job) and subject.spec.schedule.at is None
+    return saved_at + 1 if is_recurring else saved_at
+
+
 def find_need(child: Job, position: int, parent: LinkedParent, fire_time: Millis) -> Need:
     """Return what a job's run for a fire time needs from the parent at a position of ``after``."""
     entry = child.spec.after[position]
@@ -89,7 +97,9 @@ def _find_periods(
     else:
         period = paired_time(own, schedule, fire_time)
     valid_from = parent.rescheduled_at or subject.created_at
-    if period is not None and period >= valid_from:
+    if period is not None and period >= scheduled_from(subject, parent.rescheduled_at):
+        return period, None
+    if period == fire_time == valid_from:  # A later success must not count for a past period.
         return period, None
     # The parent was not scheduled at that time. Its last run before the edit counts, or its first.
     first = valid_from if parent.last_period is None else parent.last_period

@@ -8,7 +8,12 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need
-from tocsin.domain.dependencies.pairing import LinkedParent, find_need, period_schedule
+from tocsin.domain.dependencies.pairing import (
+    LinkedParent,
+    find_need,
+    period_schedule,
+    scheduled_from,
+)
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
@@ -233,7 +238,7 @@ def _is_excused(parent: LinkedParent, need: Need, missed_at: Millis, now: Millis
     monitor, state = parent.subject, parent.state
     assert isinstance(monitor, Monitor)  # noqa: S101  # it has a deadline
     assert state is not None  # noqa: S101
-    valid_from = parent.rescheduled_at or monitor.created_at
+    valid_from = scheduled_from(monitor, parent.rescheduled_at)
     if need.period is not None and parent.last_period != need.period < valid_from:
         return True
     return any(

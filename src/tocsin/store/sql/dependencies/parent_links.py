@@ -10,7 +10,7 @@ from tocsin.domain.dependencies.graph import (
     follow_parents,
     unknown_parent_error,
 )
-from tocsin.domain.dependencies.pairing import LinkedParent
+from tocsin.domain.dependencies.pairing import LinkedParent, scheduled_from
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -300,5 +300,5 @@ def _last_period(before: Job | Monitor, parent: LinkedParent, now: Millis) -> Mi
         last = None if schedule is None else newest_at_or_before(schedule, now)
     except ValueError:  # An unknown time zone.
         return None
-    was_scheduled = last is not None and last >= (parent.rescheduled_at or before.created_at)
+    was_scheduled = last is not None and last >= scheduled_from(before, parent.rescheduled_at)
     return last if was_scheduled else parent.last_period
