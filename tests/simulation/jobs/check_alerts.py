@@ -8,6 +8,7 @@ from math import inf
 from operator import itemgetter
 
 from tests.simulation.alerts.clock import MINUTE
+from tests.simulation.jobs.check_parents import is_blocked
 from tests.simulation.jobs.deadlines import AT_ONCE, alerting, is_healthy
 from tests.simulation.jobs.history import INSTANT, instant
 
@@ -64,7 +65,7 @@ def _check_listing(history, job, time, incident, require):
             if incident and critical and not any(rule.get("severity") for rule in rules):
                 met = incident["severity"] == "critical"
                 require("hidden by a warning", met, time, job, problem)
-        if is_healthy(history, job, time) and not _is_held_up(job, time, incident):
+        if is_healthy(history, job, time) and not _is_held_up(history, job, time, incident):
             require(
                 "alert for a healthy job",
                 not incident,
@@ -74,12 +75,14 @@ def _check_listing(history, job, time, incident, require):
             )
 
 
-def _is_held_up(job, time, incident):
-    """Whether a job is in an incident only because it has waited for a parent that is in it too."""
-    if not incident or not (incident["subject"]["error"] or "").startswith("waiting for job-"):
-        return False
+def _is_held_up(history, job, time, incident):
+    """Whether a job is in an incident only for a parent that blocks it, or that is in it too."""
     parents = {name for one in job.definition.during(-inf, time) for name in one.get("after") or ()}
-    return any(one["name"] in parents for one in incident["subjects"])
+    error = (incident and incident["subject"]["error"]) or ""
+    if not any(error.startswith(f"waiting for {name}") for name in parents):
+        return False
+    shares_incident = any(subject["name"] in parents for subject in incident["subjects"])
+    return shares_incident or is_blocked(history, job, time)
 
 
 def _recoveries(history, job):

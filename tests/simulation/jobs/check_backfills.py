@@ -15,7 +15,7 @@ ALERT_WITHIN = 110
 
 def check_backfills(history, require):
     for job in history.jobs.values():
-        starts = [action for action in history.done(START) if action.ref == job.id]
+        starts = [action for action in history.done(START) if job.id in _list_jobs(action)]
         for action, until in zip(starts, [*(one.at for one in starts[1:]), inf], strict=False):
             runs = [
                 run
@@ -23,10 +23,16 @@ def check_backfills(history, require):
                 if run.backfill and action.at - INSTANT < run.created < until - INSTANT
             ]
             _check_runs(history, job, action, runs, require)
-            if (listed := history.backfills.get(action.response["id"])) is not None:
+            listed = history.backfills.get(action.response["id"])
+            if listed is not None and action.ref == job.id:
                 _check_result(job, action, listed, runs, require)
                 _check_alert(history, job, listed, runs, require)
         _check_scheduled_runs(job, require)
+
+
+def _list_jobs(action):
+    """Return the ids of the jobs for which a request has started a backfill."""
+    return [action.ref, *(child["job_id"] for child in action.response["children"])]
 
 
 def _of_period(job, period):
@@ -38,6 +44,8 @@ def _of_period(job, period):
 def _check_runs(history, job, action, runs, require):
     schedule = job.definition.at(action.at)["schedule"]
     first, last = instant(action.body["from"]), instant(action.body.get("to"), action.at)
+    if action.ref != job.id:  # A descendant's later periods may need the last one of the range.
+        last = action.at
     cancels = [one.at for one in history.done(f"{START}:cancel") if one.ref == job.id]
     for run in runs:
         at = run.created

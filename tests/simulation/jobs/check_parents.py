@@ -8,25 +8,46 @@ from tests.simulation.jobs.history import INSTANT, seconds
 
 AT_ONCE = 3
 CATCH_UP = 5 * 60
+ROUNDING = 0.001
 
 
 def check_parents(history, require):
-    by_name = {job.name: job for job in history.jobs.values()}
     for job in history.jobs.values():
         for run in job.runs:
             until = min(run.ended, history.end, run.due if run.was_released else inf)
-            definitions = job.definition.during(run.created, until)
-            unedited = all(one == definitions[0] for one in definitions)
-            if not (run.scheduled and run.count == 1 and unedited and definitions[0].get("after")):
+            # The API rounds down, so the edit that released a run seems to follow the release.
+            definitions = job.definition.during(run.created, until + ROUNDING)
+            if not (run.scheduled and run.count == 1 and definitions[-1].get("after")):
                 continue
-            ends = [_success(by_name[name], run, until) for name in definitions[0]["after"]]
-            if None not in ends:
-                _check_run(history, job, run, max(ends), until, require)
+            needs = _list_needs(history, definitions[-1], run, until)
+            ends = [_succeeded_at(runs) for runs in needs if runs is not None]
+            if ends and run.calls:
+                met = max(ends) <= run.started + INSTANT
+                require("call before a parent's success", met, until, job, run)
+            if None not in needs and all(found == definitions[0] for found in definitions):
+                _check_wait(history, job, run, max(ends), until, require)
 
 
-def _success(parent, run, until):
-    """Return when a parent succeeded for a run's period; ``None`` if its schedule is new."""
-    schedule = parent.definition.during(run.period, until)[0]["schedule"]
+def is_blocked(history, job, time):
+    """Whether a run waits for a parent's period that is neither done nor in progress."""
+    return any(
+        runs is not None
+        and _succeeded_at(runs) > time
+        and not any(parent_run.is_live(time) for parent_run in runs)
+        for run in job.runs
+        if run.scheduled and run.is_live(time)
+        for runs in _list_needs(history, job.definition.at(time), run, time)
+    )
+
+
+def _list_needs(history, definition, run, until):
+    by_name = {job.name: job for job in history.jobs.values()}
+    return [_find_needed_runs(by_name[name], run, until) for name in definition.get("after") or ()]
+
+
+def _find_needed_runs(parent, run, until):
+    """Return a parent's runs for a run's period; ``None`` if its schedule is new."""
+    schedule = parent.definition.during(run.period, until + ROUNDING)[0]["schedule"]
     if "on_demand" in schedule or "calendar" in schedule:
         return None
     periods = fire_times(schedule, run.period - HOUR, run.period + INSTANT)
@@ -35,17 +56,14 @@ def _success(parent, run, until):
         one["schedule"] != schedule for one in parent.definition.during(periods[-1] - 1, until)
     ):
         return None
-    successes = (one for one in parent.runs if one.state == "succeeded")
-    return min(
-        (one.ended for one in successes if abs(one.period - periods[-1]) < INSTANT), default=inf
-    )
+    return [found for found in parent.runs if abs(found.period - periods[-1]) < INSTANT]
 
 
-def _check_run(history, job, run, ready_at, until, require):
-    if run.calls:
-        require(
-            "call before a parent's success", ready_at <= run.started + INSTANT, until, job, run
-        )
+def _succeeded_at(runs):
+    return min((run.ended for run in runs if run.state == "succeeded"), default=inf)
+
+
+def _check_wait(history, job, run, ready_at, until, require):
     if not run.listed.get("parents") or history.was_disturbed(run.created - CATCH_UP, until):
         return
     definition = job.definition.at(run.created)

@@ -21,15 +21,19 @@ def check_report(history, require):
             "success_rate": _rate(succeeded, len(results) + missed),
             "on_time_rate": _rate(on_time, len(scheduled) + missed),
         }
-    expected["incidents"] = sum(
-        one["subjects"][0]["kind"] == "job" for one in history.listings[-1][1]
-    )
+    # Reports leave out the incidents of components, such as a backfill.
+    listed = history.listings[-1][1]
+    incidents = {found["id"] for found in listed if found["subjects"][0]["kind"] == "job"}
+    expected["incidents"] = len(incidents)
     for name, value in expected.items():
         met = abs((figures.get(name) or 0) - value) < 1e-4
         require(f"wrong {name} in the report", met, at, figures.get(name), "instead of", value)
-    if history.done("POST /incidents/{ref}/acknowledge"):
-        met = figures["time_to_acknowledge_ms"] is not None
-        require("report forgets an acknowledgement", met, at)
+    acknowledged = {action.ref for action in history.done("POST /incidents/{ref}/acknowledge")}
+    is_reported = figures.get("time_to_acknowledge_ms") is not None
+    if acknowledged & incidents:
+        require("report forgets an acknowledgement", is_reported, at)
+    else:
+        require("report invents an acknowledgement", not is_reported, at)
 
 
 def _rate(part, whole):

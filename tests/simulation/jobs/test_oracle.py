@@ -8,13 +8,15 @@ from tests.simulation.alerts.clock import to_rfc3339
 from tests.simulation.jobs.oracle import judge
 from tests.simulation.jobs.world import World
 
+MINUTELY = {"cron": "* * * * *"}
+
 
 def simulate():
     """The run at 60 s fails, a bulk retry at 90 s succeeds, and the job is paused at 130 s."""
     world = World()
 
     async def run():
-        job = await world.add_job("reject", schedule={"cron": "* * * * *"})
+        job = await world.add_job("reject", schedule=MINUTELY)
         await asyncio.sleep(90)
         world.targets.behaviours[job.id] = "succeed"
         await world.send("POST /executions:retry", body={"since": to_rfc3339(0)})
@@ -85,7 +87,7 @@ def test_a_backfill_may_leave_out_only_the_periods_of_calls_without_a_response()
 
     async def run():
         fields = {"delivery": "at_most_once", "target": {"timeout": 5}}
-        job = await world.add_job("hang", schedule={"cron": "* * * * *"}, **fields)
+        job = await world.add_job("hang", schedule=MINUTELY, **fields)
         await asyncio.sleep(80)
         await world.send("POST /jobs/{ref}/backfills", job.id, {"from": to_rfc3339(30)})
         await asyncio.sleep(10)
@@ -95,3 +97,55 @@ def test_a_backfill_may_leave_out_only_the_periods_of_calls_without_a_response()
     assert (backfill["uncertain"], judge(history).violations) == (1, {})
     job.runs[0].listed["error_kind"] = "http_status"
     assert "backfill misses a period" in judge(history).violations
+
+
+def test_an_edit_may_release_a_run_only_if_its_new_parents_have_succeeded():
+    world = World()
+
+    async def run():
+        failing = await world.add_job("reject", schedule=MINUTELY)
+        working = await world.add_job("succeed", schedule=MINUTELY)
+        child = await world.add_job("succeed", schedule=MINUTELY, after=[failing.name])
+        await asyncio.sleep(70.0005)
+        await world.send("PATCH /jobs/{ref}", child.id, {"after": [working.name]})
+        await asyncio.sleep(5)
+
+    history = world.run(run)
+    assert judge(history).violations == {}
+    _, working, _ = history.jobs.values()
+    working.runs[0].ended = 74
+    assert "call before a parent's success" in judge(history).violations
+
+
+def test_a_waiting_child_may_alert_alone_only_if_its_parent_blocks_it():
+    world = World()
+
+    async def run():
+        parent = await world.add_job("succeed", schedule=MINUTELY)
+        await world.add_job("succeed", schedule=MINUTELY, after=[parent.name])
+        await world.send("POST /jobs/{ref}/skip", parent.id)
+        await asyncio.sleep(65)
+
+    history = world.run(run)
+    assert judge(history).violations == {}
+    parent, _ = history.jobs.values()
+    parent.runs[0].ended = 64
+    assert "alert for a healthy job" in judge(history).violations
+
+
+def test_the_runs_of_a_downstream_backfill_are_judged_by_its_request():
+    world = World()
+
+    async def run():
+        parent = await world.add_job("succeed", schedule=MINUTELY)
+        child = await world.add_job("succeed", schedule=MINUTELY, after=[parent.name])
+        for job, first in ((child, -30), (parent, -90)):
+            body = {"from": to_rfc3339(first), "downstream": True}
+            await world.send("POST /jobs/{ref}/backfills", job.id, body)
+            await asyncio.sleep(10)
+
+    history = world.run(run)
+    assert judge(history).violations == {}
+    _, child = history.jobs.values()
+    child.runs[-1].period = -120
+    assert "backfill outside its range" in judge(history).violations

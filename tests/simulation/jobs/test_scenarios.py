@@ -62,3 +62,12 @@ async def test_a_backlog_loses_the_periods_that_a_new_schedule_lacks(world):
     await world.send("PATCH /jobs/{ref}", job.id, {"schedule": {"cron": "*/2 * * * *"}})
     await world.send("PUT /pools/{name}", "db", {"concurrency": 1})
     await asyncio.sleep(5)
+
+
+@scenario("report invents an acknowledgement")
+async def test_a_report_leaves_out_the_acknowledgement_of_a_failed_backfill(world):
+    job = await world.add_job("reject", schedule={"cron": "*/2 * * * *"})
+    await world.send("POST /jobs/{ref}/backfills", job.id, {"from": to_rfc3339(-30)})
+    await asyncio.sleep(110)
+    (incident,) = await world.incidents()
+    await world.send("POST /incidents/{ref}/acknowledge", incident["id"])
