@@ -38,7 +38,7 @@ class Pace:
     @property
     def dispatch_step(self) -> Millis:
         """The least time between two wakeups that start calls."""
-        return min(MAX_STEP, 1 + self.load // (3 * QUIET))
+        return min(MAX_STEP, 1 + round(self.load / (3 * QUIET)))
 
     @property
     def store_step(self) -> Millis:
