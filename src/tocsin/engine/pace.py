@@ -38,7 +38,8 @@ class Pace:
     @property
     def dispatch_step(self) -> Millis:
         """The least time between two wakeups that start calls."""
-        return min(MAX_STEP, 1 + round(self.load / (3 * QUIET)))
+        load = self.load
+        return min(MAX_STEP, 1 + max(load > 1.5 * QUIET, load // (3 * QUIET)))
 
     @property
     def store_step(self) -> Millis:

@@ -23,4 +23,4 @@ def test_a_quiet_node_and_a_burst_have_the_shortest_steps(load):
 
 def test_steps_grow_with_the_load_up_to_a_limit():
     steps = [steps_after(rate, rate) for rate in (200, 400, 1_500, 7_000, 100_000)]
-    assert steps == [(1, 2), (2, 6), (3, 25), (13, 25), (25, 25)]
+    assert steps == [(1, 2), (2, 6), (3, 25), (12, 25), (25, 25)]
