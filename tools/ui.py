@@ -38,7 +38,7 @@ def build() -> bool:
     if is_built():
         return False
     print("building the web UI", flush=True)
-    npm("run", "--silent", "build", "--", "--logLevel", "warn")
+    npm("run", "build")
     STAMP.write_text(fingerprint())
     return True
 
