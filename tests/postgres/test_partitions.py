@@ -106,7 +106,7 @@ async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(store, s
 
     def read_runs(reader):
         times = [row.fire_time for row in rows]
-        selection = select_periods(reader, of, times, variant="", repeat=True)
+        selection = select_periods(reader, of, times, variant="", repeat=True, accepted_until=NOW)
         return [run.id for period in selection.wanted for run in period.runs]
 
     with pytest.raises(Conflict, match="being moved"):
