@@ -72,7 +72,7 @@ def backfill(
     ] = False,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only list the periods.")] = False,
     wait: Annotated[
-        bool, typer.Option("--wait", "-w", help="Wait for the end, and fail unless it succeeds.")
+        bool, typer.Option("--wait", "-w", help="Wait, and fail unless it succeeds.")
     ] = False,
     cancel: Annotated[
         bool, typer.Option("--cancel", help="Stop the backfill, or give up its failed periods.")
