@@ -39,7 +39,8 @@ class Pace:
     def dispatch_step(self) -> Millis:
         """The least time between two wakeups that start calls."""
         load = self.load
-        return min(MAX_STEP, 1 + max(load > 1.5 * QUIET, load // (3 * QUIET)))
+        least = 2 if load > 1.5 * QUIET else 1
+        return min(MAX_STEP, max(least, 1 + load // (3 * QUIET)))
 
     @property
     def store_step(self) -> Millis:
