@@ -82,6 +82,7 @@ class SqlStore(
         super().__init__(database, statements, JobCache(CACHED_JOBS, CACHED_FREQUENT_JOBS))
         self._finishing = asyncio.Lock()
         self._on_alert_work: Callable[[], None] = lambda: None
+        # The lambda looks the listener up late, because it is set afterwards.
         self._matcher = BackgroundMatcher(lambda: self._on_alert_work())  # noqa: PLW0108
         self._on_dependency_changes: Callable[[DependencyChanges], None] = lambda _: None
 

@@ -15,11 +15,10 @@ _SET = (
 )
 _DELETE = delete(facts).where(facts.c.name == bindparam("of"))
 _DELETE_IF = _DELETE.where(facts.c.value == bindparam("was"))
-_LIST = (
-    select(facts)
-    .where(facts.c.name >= bindparam("first"), facts.c.name < bindparam("end"))
-    .order_by(facts.c.name)
-)
+IN_RANGE = facts.c.name >= bindparam("first"), facts.c.name < bindparam("end")
+"""Matches the keys with a prefix, given ``prefix_range``."""
+
+_LIST = select(facts).where(*IN_RANGE).order_by(facts.c.name)
 
 
 def get_metadata(conn: Connection, name: str, *, lock: bool = False) -> str | None:

@@ -7,12 +7,13 @@ gets its runs in the order of the successes.
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from sqlalchemy import Connection, bindparam, exists, func, literal_column, select
+from sqlalchemy import Connection, exists, func, literal_column, select
 
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.store.sql.common.ids import FIRST_ID, LAST_ID
 from tocsin.store.sql.common.metadata_keys import (
+    IN_RANGE,
     delete_metadata,
     get_metadata,
     has_prefix,
@@ -29,11 +30,10 @@ from tocsin.store.sql.dependencies.tables import UNFINISHED
 _PREFIX = f"{UNFINISHED}start/"
 _DIGITS = 12
 
-_OF_PARENT = facts.c.name >= bindparam("first"), facts.c.name < bindparam("end")
-HAS_MARK = exists().where(*_OF_PARENT)
+HAS_MARK = exists().where(*IN_RANGE)
 """Whether a parent has a mark, given ``parent_range``."""
 
-_LAST = select(facts.c.name).where(*_OF_PARENT).order_by(facts.c.name.desc()).limit(1)
+_LAST = select(facts.c.name).where(*IN_RANGE).order_by(facts.c.name.desc()).limit(1)
 _ANY = select(exists().where(has_prefix(_PREFIX)))
 _mark = facts.alias("mark").c
 _FIRST_OF_EACH_PARENT = select(_mark.name, _mark.value).where(
