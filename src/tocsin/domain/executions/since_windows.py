@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.instant import DAY, Millis
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.periods.series import includes_time
 from tocsin.domain.schedule import Schedule
@@ -48,9 +48,13 @@ def _window_start(execution: Execution, schedule: Schedule, covered_until: Milli
     return period_start(schedule, end) if is_late else end
 
 
-def first_window_start(job: Job) -> Millis:
-    """Return the last scheduled time up to a job's creation, which is where a backfill ends."""
-    found = _time_before(job.spec.schedule, job.created_at + 1)
+def first_window_start(job: Job, expired_before: Millis) -> Millis:
+    """Return the last scheduled time up to a job's creation, which is where a backfill ends.
+
+    An ``at_most_once`` job also leaves out the times whose history has expired.
+    """
+    unknown = expired_before if job.spec.delivery is DeliveryMode.AT_MOST_ONCE else 0
+    found = _time_before(job.spec.schedule, max(job.created_at + 1, unknown))
     return job.created_at if found is None else found
 
 

@@ -128,7 +128,8 @@ class MaintenanceStore(MetadataReader, Protocol):
 
         Continues where the last call ended, and passes over jobs with their own ``retention``
         and executions that ended ``LATE_END`` after the instant. What it leaves is for
-        ``trim_job_histories``. Output is deleted with its execution.
+        ``trim_job_histories``. Output is deleted with its execution. In both methods, a rerun or a
+        window that may have succeeded stays as long as an earlier unsuccessful run of its job.
         Returns ``limit`` if more may remain, and else the number of executions that it examined.
 
         Also deletes old per-minute counts, and idempotency keys 24 h older than ``before`` or the
@@ -150,6 +151,7 @@ class MaintenanceStore(MetadataReader, Protocol):
     async def successes_complete_since(self, job_id: str) -> Millis:
         """Return the time from which no success of a job was deleted, or 0.
 
+        A call without a response counts as a success.
         A period before it may have succeeded although no execution says so. The time stays when a
         retention is raised. To draw a conclusion, read the executions first, and then this.
         """

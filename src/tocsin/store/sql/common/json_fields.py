@@ -35,6 +35,12 @@ def json_includes(column: ColumnElement[str], key: str, number: int) -> ColumnEl
     return (literal(",") + func.replace(numbers, " ", "", type_=Text) + ",").contains(f",{number},")
 
 
+def json_ends_with(column: ColumnElement[str], key: str, value: bool) -> ColumnElement[bool]:
+    """Build the condition that an array of objects ends with a field. It is false for null."""
+    ends = (f'"{key}":{space}{dump_json(value)}}}]' for space in ("", " "))
+    return or_(*(func.coalesce(column, "").endswith(end, autoescape=True) for end in ends))
+
+
 def _field(column: ColumnElement[str], key: str, start: str) -> ColumnElement[str]:
     """Select a field whose JSON begins with ``start``; for others the text may be empty."""
     # A row with a lone surrogate is written with spaces.

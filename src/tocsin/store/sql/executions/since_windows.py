@@ -20,6 +20,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
 from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.periods.evidence import load_periods
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.periods.runs import load_runs
@@ -103,8 +104,9 @@ def _load_covered(
         claim = claims[job_id]
         before = min_id_at_time(claim.execution.fire_time)
         last = conn.scalar(_LAST_SUCCESS, {"job": job_id, "before": before})
-        floor = first_window_start(claim.job) if last is None else last
-        covered[job_id] = find_first_start(reader, claim.job, floor, claim.execution.fire_time)
+        if last is None:
+            last = first_window_start(claim.job, load_successes_since(conn, job_id))
+        covered[job_id] = find_first_start(reader, claim.job, last, claim.execution.fire_time)
     insert_new_rows(
         conn, job_windows, [{"job_id": one, "covered_until": covered[one]} for one in new]
     )

@@ -25,9 +25,11 @@ from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.maintenance.retention import (
+    CAN_BE_DELETED,
     ENDED_BEFORE,
     EXAMINED_ID,
     JOB_RETENTIONS,
+    MAY_HAVE_SUCCEEDED,
     OLDEST_OF_JOB,
     delete_executions,
     delete_tombstones,
@@ -70,14 +72,14 @@ _SUCCESS_RANGES = BulkQuery(
     ).where(in_ids(jobs.c.id))
 )
 _range = (
-    select(_row.id, _row.state)
+    select(_row.id, _row.state, MAY_HAVE_SUCCEEDED)
     .where(
         _row.job_id == bindparam("of"), _row.id >= bindparam("first"), _row.id < bindparam("end")
     )
     .order_by(_row.id)
     .limit(bindparam("limit"))
 )
-_EXPIRED = BulkQuery(_range.where(ENDED_BEFORE))
+_EXPIRED = BulkQuery(_range.where(CAN_BE_DELETED))
 _FINISHED = BulkQuery(
     _range.where(_row.finished_at.is_not(None)).add_columns(
         _row.retry_of,
@@ -132,7 +134,7 @@ def trim_job_histories(
         job = expired.job
         rows, deletable = _examine(conn, expired, room)
         doomed += [row.id for row in deletable]
-        successes = [row.id for row in deletable if row.state == State.SUCCEEDED.value]
+        successes = [row.id for row in deletable if row.may_have_succeeded]
         examined = rows[-1].id if rows and expired.only_successes else None
         if successes:
             newest_deleted[job.id] = successes[-1]
@@ -154,7 +156,7 @@ def _examine(conn: Connection, expired: _Range, limit: int) -> tuple[Sequence[An
     job, first, end, before, only_successes, may_hold_last = expired
     bounds = {"of": job.id, "first": first, "end": end, "before": before, "limit": limit}
     if not only_successes:
-        rows = _EXPIRED.all(conn, bounds)
+        rows = _EXPIRED.all(conn, {**bounds, "after": FIRST_ID})
         return rows, rows
     # Each row is examined once, so stop at a success that ended too recently.
     finished = _FINISHED.all(conn, bounds)

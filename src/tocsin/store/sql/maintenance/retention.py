@@ -8,7 +8,7 @@ those later.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, bindparam, case, delete, select, text, tuple_, update
+from sqlalchemy import Connection, bindparam, case, delete, or_, select, text, tuple_, update
 
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.executions.model import State, fire_time_from_id
@@ -23,10 +23,17 @@ from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, s
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.deferred.tables import deferred_attempts
-from tocsin.store.sql.executions.tables import executions, job_windows, output_chunks, success_gaps
+from tocsin.store.sql.executions.tables import (
+    UNSUCCESSFUL,
+    executions,
+    job_windows,
+    output_chunks,
+    success_gaps,
+)
 from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, health, job_tags, jobs, timers
 from tocsin.store.sql.maintenance.tables import history_marks
+from tocsin.store.sql.periods.runs import HAS_NO_RESPONSE
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.stats.tables import tallies
 
@@ -42,6 +49,38 @@ OUTPUT_BYTES = 2_000_000
 
 ENDED_BEFORE = executions.c.finished_at - LATE_END < bindparam("before")
 """Of the executions fired before an instant, matches those that count as older than it."""
+
+_MAY_HAVE_SUCCEEDED = or_(executions.c.state == State.SUCCEEDED.value, HAS_NO_RESPONSE)
+MAY_HAVE_SUCCEEDED = _MAY_HAVE_SUCCEEDED.label("may_have_succeeded")
+
+_earlier = executions.alias("earlier")
+_UNSUCCESSFUL_STATES = [state.value for state in (State.FAILED, State.CANCELLED, State.SKIPPED)]
+_OUTLASTING_FAILURE = (
+    select(_earlier.c.id)
+    .with_hint(_earlier, "INDEXED BY executions_notable_job", "sqlite")
+    .where(
+        _earlier.c.job_id == executions.c.job_id,
+        _earlier.c.state.in_(_UNSUCCESSFUL_STATES),
+        _earlier.c.id < executions.c.id,
+        text(UNSUCCESSFUL),
+        or_(
+            _earlier.c.id <= bindparam("after"),
+            _earlier.c.finished_at - LATE_END >= bindparam("before"),
+        ),
+    )
+    .correlate(executions)
+)
+_IS_FOR_EARLIER_PERIODS = or_(
+    executions.c.original_fire_time.is_not(None), executions.c.context.contains('"since":')
+)
+CAN_BE_DELETED = case(
+    (_IS_FOR_EARLIER_PERIODS & _MAY_HAVE_SUCCEEDED, ENDED_BEFORE & ~_OUTLASTING_FAILURE.exists()),
+    else_=ENDED_BEFORE,
+)
+"""Like ``ENDED_BEFORE``, for a deletion that begins after an id.
+
+A rerun or a window stays as long as an earlier failure of its job, whose period would look open.
+"""
 
 
 def _of_mark(column: Any) -> Any:
@@ -61,7 +100,7 @@ JOB_RETENTIONS = select(
 
 _RETENTIONS_BY_ID = BulkQuery(JOB_RETENTIONS.where(in_ids(jobs.c.id)))
 _EXPIRED = BulkQuery(
-    select(executions.c.id, executions.c.job_id, executions.c.state, ENDED_BEFORE.label("is_old"))
+    select(executions.c.id, executions.c.job_id, MAY_HAVE_SUCCEEDED, CAN_BE_DELETED.label("is_old"))
     .where(
         executions.c.id > bindparam("after"),
         executions.c.id < bindparam("end"),
@@ -164,7 +203,7 @@ def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
     expired = [row for row in old if row.is_old and row.job_id not in exempt]
     if not delete_executions(conn, [row.id for row in expired]):
         return limit
-    newest_success = {row.job_id: row.id for row in expired if row.state == State.SUCCEEDED.value}
+    newest_success = {row.job_id: row.id for row in expired if row.may_have_succeeded}
     marks = [
         next_mark(job, position, deleted=newest_success.get(job.id))
         for job in found
@@ -187,7 +226,10 @@ def delete_history(conn: Connection, *, before: Millis, limit: int) -> int:
 def next_mark(
     job: Any, position: str, *, deleted: str | None, examined: str | None = None
 ) -> dict[str, object]:
-    """Return the mark of a job from ``JOB_RETENTIONS``, given its newest deleted success."""
+    """Return the mark of a job from ``JOB_RETENTIONS``, given its newest deleted success.
+
+    A call without a response counts as one.
+    """
     since = complete_since(position) if job.successes_since is None else job.successes_since
     return {
         "job_id": job.id,

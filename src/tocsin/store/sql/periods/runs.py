@@ -27,7 +27,7 @@ from tocsin.domain.periods.state import ABORTS, NO_RESPONSE, has_unknown_outcome
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, min_id_at_time, sorted_chunks
-from tocsin.store.sql.common.json_fields import json_equals
+from tocsin.store.sql.common.json_fields import json_ends_with, json_equals
 from tocsin.store.sql.common.planner_hints import Likely
 from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, executions
 
@@ -35,7 +35,7 @@ WINDOWS_READ = 20
 """How many later successes are searched for a window that includes a period."""
 
 UNCONFIRMED_READ = 1_000
-"""Likewise, the calls without a response. In an outage, most of them were never sent."""
+"""Likewise, the calls that were sent and got no response."""
 
 NEWEST_READ = 10
 
@@ -76,11 +76,14 @@ _WINDOWS = (
     _RERUNS_IN_RANGE.where(*_MAY_HAVE_WINDOW).order_by(_run.original_fire_time).limit(_LIMIT),
 )
 _COVERING = [query.where(or_(_SUCCEEDED, text(LIVE))) for query in _WINDOWS]
-_HAS_NO_RESPONSE = or_(
-    _run.error_kind.in_(sorted(kind.value for kind in NO_RESPONSE)),
-    _run.reason.in_(sorted(reason.value for reason in ABORTS)),
+HAS_NO_RESPONSE = or_(
+    _run.error_kind.in_(sorted(kind.value for kind in NO_RESPONSE))
+    & ~json_ends_with(_run.attempts, "sent", value=False),
+    _run.reason.in_(sorted(reason.value for reason in ABORTS)) & _run.owner.is_not(None),
 )
-_UNCONFIRMED = [query.where(text(UNSUCCESSFUL), _HAS_NO_RESPONSE) for query in _WINDOWS]
+"""Preselects the runs for ``has_unknown_outcome``. An outage leaves any number of unsent calls."""
+
+_UNCONFIRMED = [query.where(text(UNSUCCESSFUL), HAS_NO_RESPONSE) for query in _WINDOWS]
 _SCHEDULED = _IN_RANGE.where(_IS_SCHEDULED).order_by(_run.id).limit(_LIMIT)
 _NEWEST_SUCCESSES = _IN_RANGE.where(_SUCCEEDED).order_by(_run.id.desc()).limit(NEWEST_READ)
 _NEWEST_STARTED = (

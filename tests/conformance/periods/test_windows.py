@@ -1,0 +1,138 @@
+"""Periods that another run has done, or may have done: in long outages, and as history expires."""
+
+import pytest
+
+from tests.conformance.periods.test_reader import ONCE, read_states
+from tests.support import build
+from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every, job, triggered
+from tests.support.drive import add, change, claim_all, claim_one, executions, record, trigger
+from tocsin.domain.dependencies.model import Parent
+from tocsin.domain.executions.after_attempt import settle_attempt
+from tocsin.domain.executions.model import ErrorKind
+from tocsin.domain.executions.retention import Retention
+from tocsin.domain.jobs.model import DeliveryMode
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.state import PeriodState
+from tocsin.domain.targets.http import HttpTarget
+from tocsin.store.port import NewJob
+from tocsin.store.sql.periods import runs
+
+WINDOWED = HttpTarget(url="https://example.com/pay?since={{ since }}")
+KEPT = 30 * DAY
+
+
+def refuse(claim, now):
+    attempt = build.attempt(started_at=now, error_kind=ErrorKind.CONNECTION)
+    return settle_attempt(claim.execution, attempt, claim.job.spec, now=now, request_written=False)
+
+
+def time_out(claim, now):
+    return build.fail(claim, now, error_kind=ErrorKind.TIMEOUT, http_status=None)
+
+
+async def add_hourly(store, **fields):
+    fields = {"retry": ONCE, "delivery": DeliveryMode.AT_MOST_ONCE, "created_at": NOW - 1} | fields
+    await add(store, pay := job("pay", every(HOUR), **fields))
+    await store.register(build.node(ttl=100 * DAY))
+    return pay
+
+
+async def run_hours(store, *ends, first=NOW):
+    for number, end in enumerate(ends):
+        time = first + number * HOUR
+        await record(store, end(await claim_one(store, time), time), now=time)
+
+
+async def expire(store, before):
+    await store.delete_history(before=before, limit=100)
+    await store.trim_job_histories(
+        now=before + KEPT, default=Retention(executions=KEPT), start=None, limit=100
+    )
+
+
+async def first_state(store, of):
+    (state,) = await read_states(store, of, [PeriodKey(NOW)], NOW + KEPT)
+    return state
+
+
+async def test_an_uncertain_window_is_found_after_any_number_of_refused_calls(store, monkeypatch):
+    monkeypatch.setattr(runs, "UNCONFIRMED_READ", 4)
+    pay = await add_hourly(store, target=WINDOWED)
+    await run_hours(store, *[refuse] * 6)
+    assert await first_state(store, pay) is PeriodState.OPEN
+    await run_hours(store, time_out, first=NOW + 6 * HOUR)
+    assert await first_state(store, pay) is PeriodState.UNCERTAIN
+
+
+@pytest.mark.parametrize("fields", [{}, {"retention": KEPT}, {"success_retention": DAY}])
+async def test_an_uncertain_period_becomes_unknown_when_its_call_expires(store, fields):
+    pay = await add_hourly(store, **fields)
+    await run_hours(store, time_out)
+    await expire(store, NOW - DAY)
+    assert await first_state(store, pay) is PeriodState.UNCERTAIN
+    await expire(store, NOW + 1)
+    assert await first_state(store, pay) is PeriodState.UNKNOWN
+
+
+@pytest.mark.parametrize("fields", [{}, {"retention": KEPT}])
+@pytest.mark.parametrize(
+    ("end", "state"), [(build.succeed, PeriodState.DONE), (time_out, PeriodState.UNCERTAIN)]
+)
+async def test_a_window_is_kept_as_long_as_a_failure_inside_it(store, fields, end, state):
+    pay = await add_hourly(store, target=WINDOWED, **fields)
+    slow = await claim_one(store, NOW)
+    await run_hours(store, end, first=NOW + HOUR)
+    await record(store, build.fail(slow, NOW + 5 * HOUR), now=NOW + 5 * HOUR)
+    for hours in range(1, 5):
+        await expire(store, NOW + hours * HOUR)
+        assert await first_state(store, pay) is state
+    await expire(store, NOW + 5 * HOUR)
+    assert await first_state(store, pay) is PeriodState.UNKNOWN
+    assert await executions(store) == []
+
+
+async def test_a_named_run_is_kept_until_the_failure_before_it_is_deleted(store):
+    pay = await add_hourly(store)
+    named_at = NOW + 10 * MINUTE
+    slow = await claim_one(store, NOW)
+    await trigger(store, triggered(pay, named_at, original_fire_time=NOW), now=named_at)
+    await run_hours(store, build.succeed, first=named_at)
+    await record(store, build.fail(slow, NOW + 65 * MINUTE), now=NOW + 65 * MINUTE)
+    for before in (NOW + 1, named_at + 1):
+        await store.delete_history(before=before, limit=100)
+        assert await first_state(store, pay) is PeriodState.DONE
+
+
+@pytest.mark.parametrize("end", [build.succeed, time_out])
+async def test_the_first_window_of_an_existing_job_begins_after_its_expired_history(store, end):
+    pay = await add_hourly(store)
+    await run_hours(store, build.succeed, end)
+    await expire(store, NOW + HOUR + MINUTE)
+    timer = build.timer(pay, after=NOW + HOUR)
+    await change(store, pay, now=NOW + HOUR + MINUTE, timer=timer, target=WINDOWED)
+    assert (await claim_one(store, NOW + 2 * HOUR)).execution.context.since == NOW + HOUR
+
+
+async def test_retention_does_not_shorten_the_first_window_of_an_at_least_once_job(store):
+    await add(store, job("pay", every(HOUR), target=WINDOWED), after=NOW + 4 * HOUR)
+    await store.register(build.node(ttl=DAY))
+    await expire(store, NOW + 3 * HOUR)
+    assert (await claim_one(store, NOW + 5 * HOUR)).execution.context.since == NOW
+
+
+@pytest.mark.parametrize("after", [(), ("load",)])
+async def test_windows_in_an_unknown_time_zone_do_not_stop_claims(store, after):
+    load = job("load")
+    parents = tuple(Parent(name=name) for name in after)
+    pay = job("pay", cron("0 * * * *", "Mars/Olympus"), target=WINDOWED, retry=ONCE, after=parents)
+    await add(store, NewJob(job=load, timer=None), NewJob(job=pay, timer=None))
+    await store.register(build.node(ttl=DAY))
+    named = {"original_fire_time": NOW + HOUR}
+    for hour, end, fields in ((2, build.fail, {}), (3, build.succeed, {}), (4, build.fail, named)):
+        now = NOW + hour * HOUR
+        for of in (load, pay):
+            await trigger(store, triggered(of, now, **fields), now=now)
+        claims = {claim.job.name: claim for claim in await claim_all(store, now)}
+        assert claims.keys() == {"load", "pay"}
+        assert claims["pay"].execution.context.since is not None
+        await record(store, end(claims["pay"], now), build.succeed(claims["load"], now), now=now)
