@@ -1,7 +1,7 @@
 """Which periods of a range a backfill runs, for its job and for those downstream."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.domain.errors import InvalidInput
@@ -70,14 +70,8 @@ def select_periods(
     if not repeat and (unknown := [one for one in idle if one.state is PeriodState.UNKNOWN]):
         raise _unknown_history_error(unknown[-1], job.spec.schedule.timezone)
     found = [period for period in idle if repeat or period.state in _UNDONE]
-    wanted = [period for period in found if not period.is_withheld(accepted_until)]
-    return Selection(
-        job=job,
-        scheduled=scheduled,
-        wanted=wanted,
-        unfinished=len(periods) - len(idle),
-        uncertain=len(found) - len(wanted),
-    )
+    selection = _select_unless_withheld(job, scheduled, found, accepted_until)
+    return replace(selection, unfinished=len(periods) - len(idle))
 
 
 def select_downstream(
@@ -111,17 +105,20 @@ def select_downstream(
             or period.state is PeriodState.IN_PROGRESS
             or (repeat and any(is_within(spans, period.key.time) for spans in rerun))
         ]
-        wanted = [period for period in found if not period.is_withheld(accepted_until)]
-        selected[job.id] = Selection(
-            job=job,
-            scheduled=times,
-            wanted=wanted,
-            uncertain=len(found) - len(wanted),
-            parent_ids=_list_followed(root, parents),
-        )
+        selection = _select_unless_withheld(job, times, found, accepted_until)
+        selected[job.id] = replace(selection, parent_ids=_list_followed(root, parents))
     # A job with only uncertain periods gets a backfill too, which ends at once and reports them.
     _, *descendants = selected.values()
     return [selection for selection in descendants if selection.wanted or selection.uncertain]
+
+
+def _select_unless_withheld(
+    job: Job, scheduled: Sequence[Millis], found: Sequence[Period], accepted_until: Millis | None
+) -> Selection:
+    """Select periods, but only count the uncertain ones that nobody has asked to repeat."""
+    wanted = [period for period in found if not period.is_withheld(accepted_until)]
+    uncertain = len(found) - len(wanted)
+    return Selection(job=job, scheduled=scheduled, wanted=wanted, uncertain=uncertain)
 
 
 def _list_followed(root: Selection, parents: Sequence[Selection]) -> tuple[str, ...]:
