@@ -18,6 +18,7 @@ from tocsin.store.port import NewJob
 from tocsin.store.sql.periods import runs
 
 WINDOWED = HttpTarget(url="https://example.com/pay?since={{ since }}")
+SINGLE_CALL = {"retry": ONCE, "delivery": DeliveryMode.AT_MOST_ONCE}
 KEPT = 30 * DAY
 
 
@@ -31,8 +32,7 @@ def time_out(claim, now):
 
 
 async def add_hourly(store, **fields):
-    fields = {"retry": ONCE, "delivery": DeliveryMode.AT_MOST_ONCE, "created_at": NOW - 1} | fields
-    await add(store, pay := job("pay", every(HOUR), **fields))
+    await add(store, pay := job("pay", every(HOUR), created_at=NOW - 1, **SINGLE_CALL, **fields))
     await store.register(build.node(ttl=100 * DAY))
     return pay
 
@@ -124,11 +124,13 @@ async def test_retention_does_not_shorten_the_first_window_of_an_at_least_once_j
 async def test_windows_in_an_unknown_time_zone_do_not_stop_claims(store, after):
     load = job("load")
     parents = tuple(Parent(name=name) for name in after)
-    pay = job("pay", cron("0 * * * *", "Mars/Olympus"), target=WINDOWED, retry=ONCE, after=parents)
+    pay = job(
+        "pay", cron("0 * * * *", "Mars/Olympus"), target=WINDOWED, after=parents, **SINGLE_CALL
+    )
     await add(store, NewJob(job=load, timer=None), NewJob(job=pay, timer=None))
     await store.register(build.node(ttl=DAY))
     named = {"original_fire_time": NOW + HOUR}
-    for hour, end, fields in ((2, build.fail, {}), (3, build.succeed, {}), (4, build.fail, named)):
+    for hour, end, fields in ((2, build.fail, {}), (3, time_out, {}), (4, build.succeed, named)):
         now = NOW + hour * HOUR
         for of in (load, pay):
             await trigger(store, triggered(of, now, **fields), now=now)

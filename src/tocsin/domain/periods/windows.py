@@ -1,7 +1,6 @@
 """What the states of periods mean for ``{{ since }}`` windows."""
 
 from collections.abc import Iterable
-from contextlib import suppress
 
 from msgspec.structs import replace
 
@@ -30,12 +29,11 @@ def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Exec
     if context.since is None or context.covers is not None or run.is_custom:
         return run
     times, blocked = set(), set()
-    with suppress(ValueError):  # An unknown time zone must not fail the claims of other jobs.
-        for period in _load_periods_between(reader, job, context.since, run.logical_time):
-            checked = check_period(reader, job, period)
-            if any(check.standing is not Standing.MET for check in checked):
-                blocked.add(period.key.time)
-            times.add(period.key.time)
+    for period in _load_periods_between(reader, job, context.since, run.logical_time):
+        checked = check_period(reader, job, period)
+        if any(check.standing is not Standing.MET for check in checked):
+            blocked.add(period.key.time)
+        times.add(period.key.time)
     return replace(run, context=update_context(context, covers=pack_times(sorted(times - blocked))))
 
 
@@ -89,12 +87,10 @@ def add_uncertain_times(
     found, first = page
     keys = set(found)
     windows = filter(None, (find_window(run) for run in runs if has_unknown_outcome(job, run)))
-    with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-        for since, end in sorted(set(windows), reverse=True):
-            start, until = max(first, since + 1), min(last, end - 1)
-            times = list_newest_times(job.spec.schedule, start, until, limit)
-            keys.update(map(PeriodKey, times))
-            first = times[0] if len(times) == limit else first
+    for since, end in sorted(set(windows), reverse=True):
+        times = _list_times(job, max(first, since + 1), min(last, end - 1), limit)
+        keys.update(map(PeriodKey, times))
+        first = times[0] if len(times) == limit else first
     return KeyPage(keys, first)
 
 
@@ -103,7 +99,15 @@ def _load_periods_between(
 ) -> list[Period]:
     """Load the newest periods of the usual work between two times, oldest first."""
     first, last = since + 1, end - 1
-    keys = set(map(PeriodKey, list_newest_times(job.spec.schedule, first, last, MAX_COVERED)))
+    keys = set(map(PeriodKey, _list_times(job, first, last, MAX_COVERED)))
     if first <= last:
         keys |= reader.find_keys(job, first, last, limit=MAX_COVERED, unsettled=True).keys
     return list(reader.load_periods(job, sorted(key for key in keys if not key.variant)).values())
+
+
+def _list_times(job: Job, first: Millis, last: Millis, limit: int) -> list[Millis]:
+    """List a job's newest fire times. Claims call this module, so only this reads the schedule."""
+    try:
+        return list_newest_times(job.spec.schedule, first, last, limit)
+    except ValueError:  # An unknown time zone must not fail the claims of other jobs.
+        return []

@@ -1,7 +1,6 @@
 """Storage of the parameters and windows of runs: see ``domain.executions.since_windows``."""
 
 from collections.abc import Sequence
-from contextlib import suppress
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select, update
@@ -81,13 +80,12 @@ def _bind_repeat(conn: Connection, reader: PeriodReader, rerun: Execution, job: 
     """Adjust the window of a rerun whose time the job has covered."""
     key = reader.find_periods_of(job, [rerun])[rerun.id]
     ended = [run for run in load_runs(conn, job.id, [key]) if not run.live]
-    with suppress(ValueError):  # An unknown time zone must not fail the claims of other jobs.
-        period = load_periods(
-            conn, job, [key], ended, for_children=False, list_unstarted=lambda _: [], now=reader.now
-        )[key]
-        if (since := find_repeat_start(reader, job, rerun, period)) is not None:
-            return replace(rerun, context=update_context(rerun.context, since=since))
-    return rerun
+    period = load_periods(
+        conn, job, [key], ended, for_children=False, list_unstarted=lambda _: [], now=reader.now
+    )[key]
+    if (since := find_repeat_start(reader, job, rerun, period)) is None:
+        return rerun
+    return replace(rerun, context=update_context(rerun.context, since=since))
 
 
 def _load_covered(
