@@ -109,12 +109,26 @@ def reconcile_outbox(
     policy: AlertPolicy,
     channel_errors: Mapping[str, str],
     now: Millis,
+    *,
+    last_open: IncidentState | None = None,
 ) -> tuple[IncidentState, list[OutboxEntry], Millis | None]:
     """Determine which messages about an incident each channel still needs.
 
     Returns the updated incident, its outbox entries and its next review time. ``channel_errors``
-    has the error of each channel whose last attempt failed, for any incident.
+    has the error of each channel whose last attempt failed, for any incident. ``last_open`` is the
+    incident before it closed, if the entries do not reflect that state yet.
     """
+    if last_open is not None and not state.open:
+        # Only an open incident selects channels, and a failure is reported however short it was.
+        opened, queued, _ = reconcile_outbox(last_open, entries, policy, channel_errors, now)
+        entries = {entry.channel: entry for entry in queued}
+        state = replace(
+            state,
+            channels=opened.channels,
+            unreached=opened.unreached,
+            notified_at=opened.notified_at,
+            escalate_from=opened.escalate_from,
+        )
     errors = {}
     for name, entry in entries.items():
         error = entry.error or channel_errors.get(name)

@@ -138,12 +138,13 @@ def save_incidents(
     now: Millis,
     *,
     updated: Iterable[OutboxEntry] = (),
+    last_open: Mapping[str, IncidentState] | None = None,
     reviewed: bool = False,
 ) -> None:
     """Store incidents, and queue a message for each channel that is not up to date.
 
-    The outbox entries in ``updated`` replace the stored entries. The caller must hold the incident
-    lock.
+    The outbox entries in ``updated`` replace the stored entries. ``last_open`` has the unsaved
+    states in which incidents were before they closed. The caller must hold the incident lock.
     """
     conn = tx.conn
     ids = [state.id for state in states]
@@ -164,7 +165,9 @@ def save_incidents(
         }
         errors = {name: one.error for name, one in channels[namespace].items() if one.error}
         policy = policies.get(namespace, AlertPolicy())
-        after, scheduled, review_at = reconcile_outbox(state, entries, policy, errors, now)
+        after, scheduled, review_at = reconcile_outbox(
+            state, entries, policy, errors, now, last_open=(last_open or {}).get(state.id)
+        )
         soon = now + 2 * REVIEW_RETRY  # The review may have read the clock later than this caller.
         if not reviewed and old and old.look_at is not None and old.look_at <= soon:
             # A review that is due, or was postponed, must still happen.

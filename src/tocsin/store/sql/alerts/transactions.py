@@ -7,8 +7,7 @@ from itertools import count
 import structlog
 from sqlalchemy.exc import SQLAlchemyError
 
-from tocsin.domain.alerts.grouping import GroupingResult, apply_signals
-from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.grouping import apply_signals
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import SubjectInfo
@@ -70,8 +69,7 @@ def process_signals(
     done = True
     try:
         last = lock_incidents(conn)
-        deferred = pop_deferred_signals(conn, ids)
-        signals = [*deferred, *new]
+        signals = [*pop_deferred_signals(conn, ids), *new]
         infos, policies = (
             load_subjects(conn, tx.statements, tx.cache, signals),
             StoredPolicies(conn),
@@ -93,9 +91,7 @@ def process_signals(
                 set_metadata(conn, LAST_INCIDENT, str(newest), if_value=str(last))
             save_memberships(conn, result.memberships.values())
             store_pause_requests(tx, result.pauses.values())
-            if overtaken := _find_overtaken(result, deferred):
-                save_incidents(tx, overtaken, stored.policies, now)
-            save_incidents(tx, result.incidents.values(), stored.policies, now)
+            save_incidents(tx, result.incidents.values(), policies, now, last_open=result.last_open)
             for part in sorted_chunks(result.reviews):
                 request_review(tx, incidents.c.id.in_(part))
     except Exception as error:
@@ -120,16 +116,6 @@ def _find_unmatched(
         and (info := infos.get(signal.id)) is not None
         and not policies.admits(info.namespace, info.build_subject(signal, signal.trouble))
     }
-
-
-def _find_overtaken(result: GroupingResult, deferred: Sequence[Signal]) -> list[IncidentState]:
-    """Return the open states of the incidents that ended while their failures were stored.
-
-    Only an incident that is saved while it is open gets a notification.
-    """
-    subjects = {signal.id for signal in deferred}
-    ids = {incident_id for incident_id, subject_id in result.memberships if subject_id in subjects}
-    return [state for state in result.last_open.values() if state.id in ids]
 
 
 def _generate_incident_ids(last: int, now: Millis, subject_id: str) -> Iterator[tuple[str, int]]:
