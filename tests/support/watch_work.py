@@ -44,7 +44,7 @@ def find_unreported(conn):
     swap_metadata(conn, LAST_AVAILABLE_AT, str(NOW))
     for name, find in vars(sweep).items():
         if name.startswith("find_") and find.__module__ == sweep.__name__:
-            find(conn, NOW)
+            find(conn, NOW, *([{}] if find is sweep.find_stalled_jobs else []))
 
 
 def expire(store: Any) -> None:

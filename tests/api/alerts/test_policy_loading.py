@@ -71,7 +71,6 @@ async def test_a_calendars_silences_are_written_with_one_statement(api):
 
 @pytest.mark.parametrize("store", ["sqlite", "postgres"], indirect=True)
 async def test_of_a_large_policy_only_changes_are_read_and_none_is_missed(api, monkeypatch):
-    monkeypatch.setattr(policies, "_latest", {})
     names = [f"{number}{'x' * 90}*" for number in range(100)]
     await api.ask("PUT", f"{API}/rules/large", status=201, json={"when": {"names": names}})
     await api.store.refresh_policies()
@@ -91,5 +90,5 @@ async def test_of_a_large_policy_only_changes_are_read_and_none_is_missed(api, m
         assert (await api.client.request(method, f"{API}/{path}", json=body)).is_success
         updated = await api.store.refresh_policies()
         with monkeypatch.context() as fresh:
-            fresh.setattr(policies, "_latest", {})
+            fresh.setattr(api.store._cache, "policies", {})
             assert updated == await api.store.refresh_policies()

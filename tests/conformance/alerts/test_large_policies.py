@@ -10,6 +10,7 @@ from tests.support import drive
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, every, fail, succeed
 from tests.support.monitors import monitor, report
+from tests.support.stores import InMemory
 from tocsin.domain.alerts import selectors
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence
@@ -29,8 +30,7 @@ FAILED, SUCCEEDED = ReportStatus.FAILED, ReportStatus.SUCCEEDED
 
 @pytest.fixture(autouse=True)
 def tried(monkeypatch):
-    """The cost of each filter that is tried, in a process that has matched nothing yet."""
-    monkeypatch.setattr(policies, "_latest", {})
+    """The cost of each filter that is tried."""
     matches, costs = SubjectSelector.matches, []
 
     def record(selector, subject):
@@ -57,9 +57,11 @@ async def match_in_background(desk: AlertDesk) -> None:
     woken = asyncio.Event()
     desk.store.set_alert_listener(woken.set)
     await desk.store.process_alerts(now=desk.clock.now())
-    while any(policy.selectors.next_waiting() for policy in policies.loaded_policies()):
+    while desk.store._matcher._list_busy():
         woken.clear()
         await asyncio.wait_for(woken.wait(), 20)
+    if (task := desk.store._matcher._task) is not None:
+        await task
 
 
 async def test_a_failure_is_matched_outside_its_transaction_and_delays_no_other(desk, tried):
@@ -221,3 +223,18 @@ async def test_recurring_silences_are_not_evaluated_for_each_incident(desk, monk
     await says(desk, FAILED, *names)
     assert len(await desk.incidents()) == len(names)
     assert len(calls) == 1
+
+
+async def test_two_stores_in_one_process_share_no_policy(desk):
+    other = await AlertDesk(InMemory()).open()
+    for place, name in ((desk, "i?"), (other, "other")):
+        await add_patterns(place)
+        await place.quiet(scope=SubjectSelector(names=(name,)))
+        for _ in range(2):
+            await place.store.refresh_policies()
+    await other.monitor("it")
+    await says(other, FAILED, "it")
+    await match_in_background(other)
+    await other.check_monitors()
+    await other.store.close()
+    assert other.news() == ["ops opened it"]

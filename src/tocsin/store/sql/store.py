@@ -83,7 +83,7 @@ class SqlStore(
         self._finishing = asyncio.Lock()
         self._on_alert_work: Callable[[], None] = lambda: None
         # The lambda looks the listener up late, because it is set afterwards.
-        self._matcher = BackgroundMatcher(lambda: self._on_alert_work())  # noqa: PLW0108
+        self._matcher = BackgroundMatcher(self._cache.policies, lambda: self._on_alert_work())  # noqa: PLW0108
         self._on_dependency_changes: Callable[[DependencyChanges], None] = lambda _: None
 
     @override

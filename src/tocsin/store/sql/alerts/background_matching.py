@@ -7,35 +7,24 @@ from sqlalchemy import Connection
 
 from tocsin.domain.alerts.selectors import MAX_WAITING, STEP_COST, Selectors
 from tocsin.store.port.pauses import pause_for_store
-from tocsin.store.sql.alerts.policies import loaded_policies
+from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.alerts.signals import subjects_with_deferred_signals
 
 SUBJECT_COST = 50
 """The steps that a subject takes besides its filters."""
 
 
-def find_ready_subjects(conn: Connection, limit: int) -> list[str]:
-    """Like ``subjects_with_deferred_signals``, without those that have yet to be matched."""
-    busy = _list_busy()
-    ids = subjects_with_deferred_signals(conn, limit + MAX_WAITING * len(busy))
-    return [key for key in ids if not any(other.is_waiting(key) for other in busy)][:limit]
-
-
-def _list_busy() -> list[Selectors]:
-    """Return the filters of each namespace that has waiting subjects."""
-    return [policy.selectors for policy in loaded_policies() if policy.selectors.next_waiting()]
-
-
 class BackgroundMatcher:
     """Gives each namespace with waiting subjects a turn, until none is left."""
 
-    def __init__(self, on_matched: Callable[[], None]) -> None:
+    def __init__(self, cache: PolicyCache, on_matched: Callable[[], None]) -> None:
+        self._cache = cache
         self._on_matched = on_matched
         self._task: asyncio.Task[None] | None = None
 
     def start(self) -> None:
         """Begin if a subject is waiting."""
-        if (self._task is None or self._task.done()) and _list_busy():
+        if (self._task is None or self._task.done()) and self._list_busy():
             self._task = asyncio.create_task(self._run(), name="alert-matching")
 
     async def stop(self) -> None:
@@ -45,8 +34,19 @@ class BackgroundMatcher:
             task.cancel()
             await asyncio.wait([task])
 
+    def find_ready_subjects(self, conn: Connection, limit: int) -> list[str]:
+        """Like ``subjects_with_deferred_signals``, without those that have yet to be matched."""
+        busy = self._list_busy()
+        ids = subjects_with_deferred_signals(conn, limit + MAX_WAITING * len(busy))
+        return [key for key in ids if not any(other.is_waiting(key) for other in busy)][:limit]
+
+    def _list_busy(self) -> list[Selectors]:
+        """Return the filters of each namespace that has waiting subjects."""
+        filters = (cached.policy.selectors for cached in self._cache.copy().values())
+        return [selectors for selectors in filters if selectors.next_waiting()]
+
     async def _run(self) -> None:
-        while busy := _list_busy():
+        while busy := self._list_busy():
             for selectors in busy:
                 left = STEP_COST
                 while left > 0 and (subject := selectors.next_waiting()):

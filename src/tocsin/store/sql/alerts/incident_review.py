@@ -46,7 +46,7 @@ def review_due_incidents(tx: Transaction, now: Millis) -> bool:
     infos = load_subjects(
         conn, tx.statements, tx.cache, [one for part in down.values() for one in part]
     )
-    policies = StoredPolicies(conn)
+    policies = StoredPolicies(conn, tx.cache.policies)
     reviewed, edited = [], []
     for state in states:
         policy = policies.get(state.namespace, AlertPolicy())

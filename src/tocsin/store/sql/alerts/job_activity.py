@@ -107,7 +107,7 @@ def load_activities(
     failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}
     subjects = {one.id: one for one in SUBJECT.load_readable(conn.scalars(_DOWN, batch))}
     dismissed = {row[0]: row[1] for row in conn.execute(_DISMISSED, batch)}
-    policies, pools = StoredPolicies(conn), PoolWaits(conn, now)
+    policies, pools = StoredPolicies(conn, cache.policies), PoolWaits(conn, now)
     found = []
     for job_id in ids:
         job, row = definitions.get(job_id), deadlines.get(job_id)

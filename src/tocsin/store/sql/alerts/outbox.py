@@ -115,7 +115,7 @@ class SqlOutbox(StoreBase, OutboxStore):
     ) -> Sequence[Message]:
         lock_incidents(tx.conn)
         due = tx.conn.execute(_DUE_CHANNELS, {"now": now, "limit": limit}).all()
-        policies = StoredPolicies(tx.conn)
+        policies = StoredPolicies(tx.conn, tx.cache.policies)
         messages = []
         for namespace, name in due:
             queue = _ChannelQueue(
@@ -194,7 +194,7 @@ class SqlOutbox(StoreBase, OutboxStore):
                 continue
             due_at = now + retry_delay(part.entry.tries, permanent=permanent)
             updated.append(replace(entry, error=error, permanent_error=permanent, due_at=due_at))
-        save_incidents(tx, states, StoredPolicies(conn), now, updated=updated)
+        save_incidents(tx, states, StoredPolicies(conn, tx.cache.policies), now, updated=updated)
 
 
 class _ChannelQueue:
@@ -342,7 +342,7 @@ def resend_open_incidents(tx: Transaction, namespace: str, name: str, now: Milli
                 state, NotificationType.REMINDER, (entry.unconfirmed or entry).sequence + 1
             )
             updated.append(replace(entry, unconfirmed=receipt))
-    save_incidents(tx, states, StoredPolicies(conn), now, updated=updated)
+    save_incidents(tx, states, StoredPolicies(conn, tx.cache.policies), now, updated=updated)
 
 
 def _lock_leased_channel(conn: Connection, message: Message) -> ChannelState | None:

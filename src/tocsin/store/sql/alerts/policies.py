@@ -2,7 +2,7 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, NamedTuple
+from typing import Any
 
 import structlog
 from sqlalchemy import Connection, Text, bindparam, cast, func, select
@@ -21,6 +21,7 @@ from tocsin.domain.alerts.rules_and_silences import (
 from tocsin.domain.alerts.selectors import MatchBudget
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.sql.alerts.policy_cache import CachedPolicy, PolicyCache
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import UNREADABLE, load_json, sanitize_text
 from tocsin.store.sql.resources.large_documents import load_record
@@ -45,23 +46,12 @@ _STAMPS = select(func.aggregate_strings(_STAMP, ",")).where(
 )
 
 
-class _Loaded(NamedTuple):
-    policy: AlertPolicy
-    parts: dict[tuple[str, str], tuple[int, Any]]
-    """The hash of each document's JSON and what it was decoded to, by kind and name."""
-    stamps: frozenset[str] | None
-    """For a large policy, the kind, name, version and time of its documents and of calendars."""
-
-
-_latest: dict[str, _Loaded] = {}
-"""Each namespace's policy as it was last loaded."""
-
-
 class StoredPolicies(Mapping[str, AlertPolicy]):
     """The alert policies within one transaction. Each is loaded when it is first needed."""
 
-    def __init__(self, conn: Connection) -> None:
+    def __init__(self, conn: Connection, cache: PolicyCache) -> None:
         self._conn = conn
+        self._cache = cache
         self._loaded: dict[str, AlertPolicy | None] = {}
         self._budget = MatchBudget()
 
@@ -73,7 +63,7 @@ class StoredPolicies(Mapping[str, AlertPolicy]):
     @override
     def __getitem__(self, namespace: str) -> AlertPolicy:
         if namespace not in self._loaded:
-            self._loaded[namespace] = _load_policy(self._conn, namespace)
+            self._loaded[namespace] = _load_policy(self._conn, self._cache, namespace)
         if (policy := self._loaded[namespace]) is None:
             raise KeyError(namespace)
         return policy
@@ -87,22 +77,19 @@ class StoredPolicies(Mapping[str, AlertPolicy]):
         return sum(1 for _ in self)
 
 
-def load_policies(conn: Connection) -> dict[str, AlertPolicy]:
+def load_policies(conn: Connection, cache: PolicyCache) -> dict[str, AlertPolicy]:
     """Load every namespace's alert policy, which is too slow for a write transaction."""
     names = conn.scalars(_NAMESPACES).all()
-    for gone in _latest.copy().keys() - names:
-        _latest.pop(gone, None)
-    return {name: policy for name in names if (policy := _load_policy(conn, name)) is not None}
+    for gone in cache.copy().keys() - names:
+        cache.pop(gone, None)
+    return {
+        name: policy for name in names if (policy := _load_policy(conn, cache, name)) is not None
+    }
 
 
-def loaded_policies() -> list[AlertPolicy]:
-    """Return the policies that this process has loaded, each in its latest version."""
-    return [loaded.policy for loaded in _latest.copy().values()]
-
-
-def _load_policy(conn: Connection, namespace: str) -> AlertPolicy | None:
+def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertPolicy | None:
     """Build a policy from its documents, skipping bad ones so that they cannot block all alerts."""
-    before, space = _latest.get(namespace), {"space": sanitize_text(namespace)}
+    before, space = cache.get(namespace), {"space": sanitize_text(namespace)}
     known, stamps = {} if before is None else before.parts, None
     if before is not None and not before.policy.selectors.is_small:
         # It may have 20 MB, so only what has changed is read.
@@ -129,7 +116,7 @@ def _load_policy(conn: Connection, namespace: str) -> AlertPolicy | None:
             if digest == hash(data) or (part := _parse_document(kind, name, data)) is not None:
                 parts[kind, name] = hash(data), part
     if not parts and not rows:
-        _latest.pop(namespace, None)
+        cache.pop(namespace, None)
         return None
     by_kind: dict[str, list[Any]] = defaultdict(list)
     for key in sorted(parts):
@@ -142,7 +129,7 @@ def _load_policy(conn: Connection, namespace: str) -> AlertPolicy | None:
         channels=tuple(by_kind[DocumentKind.CHANNEL]),
         previous=None if before is None else before.policy,
     )
-    _latest[namespace] = _Loaded(policy, parts, stamps)
+    cache[namespace] = CachedPolicy(policy, parts, stamps)
     return policy
 
 

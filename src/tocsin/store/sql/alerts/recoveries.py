@@ -33,7 +33,6 @@ from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
 from tocsin.store.sql.executions.unfinished import last_planned_fire
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.monitors.rows import SUBJECT
@@ -200,18 +199,19 @@ def settle_lost_periods(
 
 
 def find_still_overdue(
-    conn: Connection, ids: Collection[str], now: Millis, *, any_job: bool
+    tx: Transaction, ids: Collection[str], now: Millis, *, any_job: bool
 ) -> set[str]:
     """Return the jobs that a success does not recover, and have the sweep follow them up.
 
     Unless ``any_job`` is set, a job without other due work is known to have recovered.
     """
+    conn = tx.conn
     found: set[str] = set()
     for part in sorted_chunks(ids):
         parameters = {"ids": part, "now": now, "long_ago": now - START_WITHIN}
         busy = part if any_job else conn.scalars(_WITH_OTHER_WORK, parameters).all()
         if busy:
-            activities = load_activities(conn, JobCache(len(busy)), busy, now)
+            activities = load_activities(conn, tx.cache, busy, now)
             recovered = {job.job_id for job in activities if not prevents_recovery(job, now)}
             found.update(job_id for job_id in busy if job_id not in recovered)
     request_checks(conn, found, now)
@@ -237,7 +237,7 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
                 signal = recovery_signal(removed[subject.execution_id])
                 signals[subject.id] = replace(signal, sign=SignalKind.SET_ASIDE)
     now = max(one.finished_at or 0 for one in runs)
-    overdue = find_still_overdue(tx.conn, signals, now, any_job=False)
+    overdue = find_still_overdue(tx, signals, now, any_job=False)
     add_signals(tx, [signals[key] for key in sorted(signals.keys() - overdue)])
 
 

@@ -33,7 +33,7 @@ from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.page import Page
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts import held_up_jobs, sweep
-from tocsin.store.sql.alerts.background_matching import BackgroundMatcher, find_ready_subjects
+from tocsin.store.sql.alerts.background_matching import BackgroundMatcher
 from tocsin.store.sql.alerts.incident_failures import load_incident_subjects, load_unsuccessful
 from tocsin.store.sql.alerts.incident_list import (
     delete_deliveries,
@@ -117,7 +117,7 @@ class SqlAlerts(StoreBase, AlertStore):
         self, tx: Transaction, now: Millis, paused: Sequence[str]
     ) -> AlertProcessingResult:
         lock_incidents(tx.conn)
-        ids = find_ready_subjects(tx.conn, BATCH)
+        ids = self._matcher.find_ready_subjects(tx.conn, BATCH)
         done = bool(ids) and process_signals(tx, ids, now)
         if len(ids) > 1 and not done:
             # Retry individually from a varying offset, so that failures block no other subject.
@@ -144,7 +144,8 @@ class SqlAlerts(StoreBase, AlertStore):
             await run(sweep.find_failing_jobs, sweep.report_failing_jobs)
             await run(sweep.find_overdue_jobs, sweep.recheck_deadlines)
             await run(sweep.find_overdue_heartbeats, sweep.report_overdue_heartbeats)
-        await run(sweep.find_stalled_jobs, sweep.check_stalled_jobs)
+        find_stalled = partial(sweep.find_stalled_jobs, cache=self._cache.policies)
+        await run(find_stalled, sweep.check_stalled_jobs)
         await run(sweep.find_due_deadlines, sweep.check_deadlines)
         await run(held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs)
         await run(entries.find_ended_entries, entries.delete_ended_entries)
@@ -165,7 +166,7 @@ class SqlAlerts(StoreBase, AlertStore):
     @override
     @read_transaction
     def refresh_policies(self, conn: Connection) -> Mapping[str, AlertPolicy]:
-        policies = load_policies(conn)
+        policies = load_policies(conn, self._cache.policies)
         limits = RunLimits.from_rules(rule for policy in policies.values() for rule in policy.rules)
         self._cache.limits = NO_LIMITS if limits == NO_LIMITS else limits
         return policies
@@ -258,7 +259,7 @@ class SqlAlerts(StoreBase, AlertStore):
         if not found:
             return None
         if (after := change(found[0])) != found[0]:
-            save_incidents(tx, [after], StoredPolicies(conn), after.updated_at)
+            save_incidents(tx, [after], StoredPolicies(conn, tx.cache.policies), after.updated_at)
             if not after.open:
                 request_full_sweep(tx, after.updated_at)
             write_audit(conn, self._statements, audit)

@@ -32,6 +32,7 @@ from tocsin.store.sql.alerts.incidents import request_review
 from tocsin.store.sql.alerts.job_activity import load_activities, load_recent_executions
 from tocsin.store.sql.alerts.job_deadlines import clear_deadlines, request_checks, update_deadline
 from tocsin.store.sql.alerts.policies import load_policies
+from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
@@ -172,18 +173,19 @@ def is_job_failing(conn: Connection, job_id: str) -> bool:
     return bool(conn.scalar(_IS_FAILING, {"of": job_id}))
 
 
-def find_stalled_jobs(conn: Connection, now: Millis) -> Sequence[str]:
+def find_stalled_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> Sequence[str]:
     """Find jobs with a timer or an unfinished execution that may be overdue."""
     if not has_caught_up_after_outage(conn, now):
         return ()
     found = conn.scalars(_STALLED, {"by": now - START_WITHIN, "soon": now + START_WITHIN}).all()
     waiting = PoolWaits(conn, now).jobs_waiting_too_long()
-    return [*found, *(waiting - find_alerting_subjects(conn, waiting)), *_late_jobs(conn, now)]
+    late = _late_jobs(conn, now, cache)
+    return [*found, *(waiting - find_alerting_subjects(conn, waiting)), *late]
 
 
-def _late_jobs(conn: Connection, now: Millis) -> list[str]:
+def _late_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> list[str]:
     """Find jobs with unfinished work that has been due for longer than their rule's ``late``."""
-    policies = load_policies(conn)
+    policies = load_policies(conn, cache)
     least = RunLimits.from_rules(rule for one in policies.values() for rule in one.rules).late
     if least is None:
         return []

@@ -70,10 +70,8 @@ def process_signals(
     try:
         last = lock_incidents(conn)
         signals = [*pop_deferred_signals(conn, ids), *new]
-        infos, policies = (
-            load_subjects(conn, tx.statements, tx.cache, signals),
-            StoredPolicies(conn),
-        )
+        infos = load_subjects(conn, tx.statements, tx.cache, signals)
+        policies = StoredPolicies(conn, tx.cache.policies)
         if postponed := _find_unmatched(signals, infos, policies):
             # After a retry they go to the end of the queue, or they would hide the others.
             unmatched = [signal for signal in signals if signal.id in postponed]

@@ -300,7 +300,8 @@ class SqlDeferred(StoreBase, DeferredStore):
         if available_at is not None and now - int(available_at) > SHORTEST_OUTAGE:
             return []
         since = conn.scalar(_LAST_OUTAGE_END, {"now": now}) or 0
-        policies, registered = StoredPolicies(conn), cache(partial(load_namespace_runners, conn))
+        policies = StoredPolicies(conn, tx.cache.policies)
+        registered = cache(partial(load_namespace_runners, conn))
         changes = []
         # Lock all executions, in id order, before any of the counters.
         for key, number, namespace in sorted(conn.execute(_DUE.limit(limit), {"now": now})):

@@ -11,6 +11,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.sizes import decoded_size
 from tocsin.store.port.write_cost import JOBS_PER_READ
+from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, id_chunks, sorted_chunks
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
@@ -50,6 +51,7 @@ class JobCache:
         self._frequent_capacity = frequent_capacity
         self._young: dict[str, Job] = {}
         self._old: dict[str, Job] = {}
+        self.policies: PolicyCache = {}
         self.limits = NO_LIMITS
         """The alert rules' delay and duration limits, refreshed every few seconds."""
         # Several reader threads may rotate the generations concurrently.

@@ -89,7 +89,7 @@ def _record_results(
         down |= succeeded & {one.id for one in streaks.transient}
         at = max([now, *(last[job_id].finished_at or 0 for job_id in down)])
         still_down = down & behind | find_still_overdue(
-            conn, down - behind, at, any_job=limits.has_skip_limit
+            tx, down - behind, at, any_job=limits.has_skip_limit
         )
         delayed = {key: one for key, one in delayed.items() if key not in still_down}
         recovered = sorted(down - still_down - delayed.keys())
