@@ -55,13 +55,13 @@ def test_random_patterns_match_as_with_fnmatch(seed):
 def test_steps_and_remembered_matches_change_no_result_across_edits(seed, monkeypatch):
     monkeypatch.setattr(selectors, "SMALL_COST", 40)
     monkeypatch.setattr(selectors, "MAX_REMEMBERED", 4)
-    rng, scopes, versions = random.Random(seed), [], [([], Selectors([]))]
+    rng, scopes, versions = random.Random(seed), [], [([], Selectors([], []))]
     for _ in range(300):
         name = "".join(rng.choices("ab*?", k=rng.randint(1, 3)))
         added = SubjectSelector(names=(name,), tags=("db",) * rng.randint(0, 1))
         scopes = [*(scope for scope in scopes if rng.random() < 0.9), added]
         rng.shuffle(scopes)
-        versions.append((scopes, Selectors(scopes, versions[-1][1])))
+        versions.append((scopes, Selectors(scopes, list(map(str, scopes)), versions[-1][1])))
         # A transaction may still use a version that has been replaced.
         listed, version = rng.choice(versions[-3:])
         item = subject("".join(rng.choices("ab", k=2)), ("db",) * rng.randint(0, 1))

@@ -238,3 +238,57 @@ async def test_two_stores_in_one_process_share_no_policy(desk):
     await other.check_monitors()
     await other.store.close()
     assert other.news() == ["ops opened it"]
+
+
+async def test_constant_edits_postpone_no_reminder_and_the_last_edit_applies(desk):
+    await desk.rule(remind=MINUTE)
+    await desk.fail("it")
+    desk.news()
+    desk.clock.pass_by(MINUTE)
+    for prefix in "xyz":
+        if prefix == "z":
+            await desk.outbox.step(desk.clock.now())
+            await desk.outbox.finish(10)
+            assert desk.news() == ["ops reminder it"]
+            await desk.quiet("a", scope=SubjectSelector(names=("i?",)))
+        await add_patterns(desk, prefix)
+        await match_in_background(desk)
+        desk.clock.pass_by(REVIEW_RETRY)
+    await match_in_background(desk)
+    assert [view.state.silenced for view in await desk.incidents()] == [True]
+
+
+async def test_edits_that_outpace_the_matching_postpone_no_alert(desk, monkeypatch):
+    await add_patterns(desk)
+    await desk.rule(scope=SubjectSelector(names=("i?",)), severity=Severity.INFO)
+    await desk.monitor("it")
+    await says(desk, FAILED, "it")
+    edits = list("uvwxyz")
+    seen = []
+
+    async def edit() -> None:
+        if edits:
+            await add_patterns(desk, edits.pop())
+            await desk.store.process_alerts(now=desk.clock.now())
+            seen[:] = [view.state.severity for view in await desk.incidents()]
+
+    monkeypatch.setattr(background_matching, "pause_for_store", edit)
+    await match_in_background(desk)
+    assert seen == ["info"]
+
+
+async def test_a_match_from_long_before_an_edit_is_not_used(desk):
+    await add_patterns(desk)
+    await desk.monitor("it")
+    await says(desk, FAILED, "it")
+    await says(desk, SUCCEEDED, "it")
+    await match_in_background(desk)
+    for _ in range(3):
+        await desk.wait(5 * MINUTE)
+    desk.news()
+    await desk.quiet("a", scope=SubjectSelector(names=("i?",)))
+    await add_patterns(desk, "x")
+    await says(desk, FAILED, "it")
+    await match_in_background(desk)
+    await desk.step()
+    assert (await desk.down(), desk.news()) == ({2: ["it"]}, [])

@@ -221,8 +221,10 @@ class AlertPolicy:
 
     def __post_init__(self, previous: "AlertPolicy | None") -> None:
         scopes = [rule.scope for rule in self.rules] + [silence.scope for silence in self.silences]
+        names = [f"rule {rule.name}" for rule in self.rules]
+        names += [f"silence {silence.name}" for silence in self.silences]
         before = None if previous is None else previous.selectors
-        object.__setattr__(self, "selectors", Selectors(scopes, before))
+        object.__setattr__(self, "selectors", Selectors(scopes, names, before))
 
     def rule_for(self, subject: Subject) -> Rule:
         """Return the first rule that matches a job or monitor, or the default rule."""

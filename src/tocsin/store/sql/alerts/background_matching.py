@@ -5,13 +5,12 @@ from collections.abc import Callable
 
 from sqlalchemy import Connection
 
-from tocsin.domain.alerts.selectors import MAX_WAITING, STEP_COST, Selectors
+from tocsin.domain.alerts.selectors import MAX_WAITING, Selectors
+from tocsin.domain.instant import Millis
 from tocsin.store.port.pauses import pause_for_store
 from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.alerts.signals import subjects_with_deferred_signals
 
-SUBJECT_COST = 50
-"""The steps that a subject takes besides its filters."""
 
 
 class BackgroundMatcher:
@@ -34,6 +33,11 @@ class BackgroundMatcher:
             task.cancel()
             await asyncio.wait([task])
 
+    def expire_provisional(self, now: Millis) -> None:
+        """Forget the results that no postponed work needs any more."""
+        for cached in self._cache.copy().values():
+            cached.policy.selectors.expire_provisional(now)
+
     def find_ready_subjects(self, conn: Connection, limit: int) -> list[str]:
         """Like ``subjects_with_deferred_signals``, without those that have yet to be matched."""
         busy = self._list_busy()
@@ -43,14 +47,11 @@ class BackgroundMatcher:
     def _list_busy(self) -> list[Selectors]:
         """Return the filters of each namespace that has waiting subjects."""
         filters = (cached.policy.selectors for cached in self._cache.copy().values())
-        return [selectors for selectors in filters if selectors.next_waiting()]
+        return [selectors for selectors in filters if selectors.has_backlog]
 
     async def _run(self) -> None:
         while busy := self._list_busy():
             for selectors in busy:
-                left = STEP_COST
-                while left > 0 and (subject := selectors.next_waiting()):
-                    _, left = selectors.try_match(subject, left - SUBJECT_COST)
-                if not selectors.next_waiting():
+                if selectors.match_backlog():
                     self._on_matched()
                 await pause_for_store()

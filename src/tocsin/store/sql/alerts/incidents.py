@@ -20,6 +20,7 @@ from tocsin.store.sql.alerts.outbox_rows import (
     lock_outbox_rows,
     schedule_channel_check,
 )
+from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents, notices
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
@@ -134,7 +135,7 @@ def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> l
 def save_incidents(
     tx: Transaction,
     states: Collection[IncidentState],
-    policies: Mapping[str, AlertPolicy],
+    policies: StoredPolicies,
     now: Millis,
     *,
     updated: Iterable[OutboxEntry] = (),
@@ -168,6 +169,8 @@ def save_incidents(
         after, scheduled, review_at = reconcile_outbox(
             state, entries, policy, errors, now, last_open=(last_open or {}).get(state.id)
         )
+        if review_at is not None and policies.is_provisional(namespace):
+            review_at = min(review_at, now + REVIEW_RETRY)
         soon = now + 2 * REVIEW_RETRY  # The review may have read the clock later than this caller.
         if not reviewed and old and old.look_at is not None and old.look_at <= soon:
             # A review that is due, or was postponed, must still happen.

@@ -60,6 +60,11 @@ class StoredPolicies(Mapping[str, AlertPolicy]):
         policy = self.get(namespace)
         return policy is None or self._budget.admits(policy.selectors, subject)
 
+    def is_provisional(self, namespace: str) -> bool:
+        """Whether a subject was admitted without the latest edits, so that a review must follow."""
+        policy = self.get(namespace)
+        return policy is not None and policy.selectors in self._budget.provisional
+
     @override
     def __getitem__(self, namespace: str) -> AlertPolicy:
         if namespace not in self._loaded:

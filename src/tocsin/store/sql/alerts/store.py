@@ -133,6 +133,7 @@ class SqlAlerts(StoreBase, AlertStore):
 
     @override
     async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
+        self._matcher.expire_provisional(now)
         requested = await self._db.read(lambda conn: get_metadata(conn, FULL_SWEEP_AT))
         if int(requested or FOREVER) <= now:
             await self._db.write(lambda conn: swap_metadata(conn, FULL_SWEEP_AT, str(FOREVER)))
