@@ -6,9 +6,11 @@ from unittest.mock import AsyncMock
 import pytest
 from msgspec.structs import replace
 
+from tests.api.dependencies.driver import MONITORS, Site, instant
+from tests.api.harness import JOBS, serving
 from tests.support import drive
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import HOUR, MINUTE, NOW, every, fail, succeed
+from tests.support.build import HOUR, MINUTE, NOW, every, fail, succeed, triggered
 from tests.support.monitors import monitor, report
 from tests.support.stores import InMemory
 from tocsin.domain.alerts import selectors
@@ -292,3 +294,56 @@ async def test_a_match_from_long_before_an_edit_is_not_used(desk):
     await match_in_background(desk)
     await desk.step()
     assert (await desk.down(), desk.news()) == ({2: ["it"]}, [])
+
+
+@pytest.mark.parametrize("is_stuck", [False, True])
+async def test_a_slow_success_of_an_unmatched_job_is_judged_once_it_is_matched(desk, is_stuck):
+    await desk.rule(failures=2, longest=SECOND, skipped_percent=50, late=MINUTE)
+    for prefix in "xyz":
+        await add_patterns(desk, prefix)
+    await desk.store.refresh_policies()
+    await drive.join(desk.store)
+    job = await desk.job("it", schedule=every(HOUR), retry=RetryPolicy(max_attempts=1))
+    await drive.record(desk.store, fail(await drive.claim_one(desk.store), NOW))
+    desk.clock.pass_by(HOUR)
+    claim = await drive.claim_one(desk.store, NOW + HOUR)
+    if is_stuck:
+        await drive.trigger(desk.store, triggered(job, NOW + HOUR), now=NOW + HOUR)
+    desk.clock.pass_by(2 * MINUTE)
+    now = desk.clock.now()
+    slow = succeed(claim, now, started_at=NOW + HOUR, duration_ms=float(2 * MINUTE))
+    await drive.record(desk.store, slow, now=now)
+    await match_in_background(desk)
+    await desk.wait(MINUTE)
+    await desk.step()
+    troubles = [item.trouble for view in await desk.incidents() for item in view.subjects]
+    assert troubles == ["late" if is_stuck else "overrun"]
+
+
+@pytest.mark.parametrize("trouble", ["missed", "failed"])
+@pytest.mark.parametrize("unmatched", ["problem", "recovery"])
+async def test_the_next_original_ends_the_miss_of_an_unmatched_standby(
+    store, monkeypatch, trouble, unmatched
+):
+    async with serving(store) as api:
+        api.clock.now, site = instant("11T12:00"), Site(api)
+        await site.monitor("nightly", schedule={"cron": "0 2 * * *"}, grace="10m")
+        standby = [{"monitor": "nightly", "on": "missed"}]
+        await site.job("backup", after=standby, wait="1h", retry={"max_attempts": 1})
+        if trouble == "missed":
+            await api.ask("POST", f"{MONITORS}/nightly/pause")
+        with monkeypatch.context() as busy:
+            if unmatched == "problem":
+                busy.setattr(policies.StoredPolicies, "admits", lambda *_: False)
+            await site.go("12T02:00")
+            if await site.go("12T03:00"):
+                await site.end("backup", ok=False)
+            busy.setattr(policies.StoredPolicies, "admits", lambda *_: False)
+            await site.go("13T02:00")
+            if unmatched == "recovery":  # Only a job with other work is checked.
+                await api.ask("POST", f"{JOBS}/backup/trigger", status=202)
+            await site.report("nightly")
+            assert ("skipped", "not_needed") in await site.outcomes("backup")
+        await store.process_alerts(now=api.clock.now)
+        states = [found["backup"] for found in await site.incidents() if "backup" in found]
+        assert states == ["up" if trouble == "missed" else trouble]

@@ -174,7 +174,7 @@ class _IncidentGrouper:
         while (state := self._find_open_incident(signal.id)) is not None:
             subject = self._memberships[signal.id][state.id]
             subject = refresh_entry(subject, info, state.namespace)
-            if subject.paused_by_rule and not set_aside:
+            if (subject.paused_by_rule and not set_aside) or not signal.applies_to(subject):
                 return
             subject = replace(subject, recovered_at=min(signal.at, self._now), set_aside=set_aside)
             state = replace(state, down=state.down - 1)

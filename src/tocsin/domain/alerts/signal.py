@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 from enum import StrEnum
 
-from tocsin.domain.alerts.incident import Closing, SubjectKind, Trouble
+from tocsin.domain.alerts.incident import Closing, Subject, SubjectKind, Trouble
 from tocsin.domain.instant import Millis
 
 
@@ -55,7 +55,21 @@ class Signal:
     """The jobs and monitors that hold up the run, nearest first. It joins their incident."""
     joins_only: bool = False
     """Whether it opens no incident of its own, because those parents may yet succeed."""
+    ends: tuple[Trouble, ...] = ()
+    """If set, it ends only these problems, and with ``execution_id`` only those of that run."""
+    unless_overdue: bool = False
+    """Whether it is void if the job is still overdue, which could not be checked at the time."""
     dismissal: Closing | None = None
     """Why the alert is set aside, if not by a pause."""
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""
+
+    @property
+    def ends_problem(self) -> bool:
+        """Whether the end of a run replaces a job's problem, if only with being late or slow."""
+        return self.sign is SignalKind.UP or self.lasted is not None or bool(self.ends)
+
+    def applies_to(self, subject: Subject) -> bool:
+        """Whether a recovery concerns the problem with which its job or monitor is down."""
+        is_same_run = self.execution_id in {None, subject.execution_id}
+        return not self.ends or (subject.trouble in self.ends and is_same_run)

@@ -12,7 +12,6 @@ from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.alerts.signals import subjects_with_deferred_signals
 
 
-
 class BackgroundMatcher:
     """Gives each namespace with waiting subjects a turn, until none is left."""
 

@@ -24,7 +24,7 @@ from tocsin.store.sql.alerts.job_deadlines import (
     lost_periods,
     request_checks,
 )
-from tocsin.store.sql.alerts.signals import add_signals
+from tocsin.store.sql.alerts.signals import add_signals, find_alerting_subjects
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.claims.held_executions import try_decode_execution
@@ -203,18 +203,21 @@ def find_still_overdue(
 ) -> set[str]:
     """Return the jobs that a success does not recover, and have the sweep follow them up.
 
-    Unless ``any_job`` is set, a job without other due work is known to have recovered.
+    Unless ``any_job`` is set, a job without other due work is known to have recovered. For a job
+    whose rule takes too long to find, the question is left to ``process_signals``.
     """
     conn = tx.conn
     found: set[str] = set()
+    unmatched: set[str] = set()
     for part in sorted_chunks(ids):
         parameters = {"ids": part, "now": now, "long_ago": now - START_WITHIN}
         busy = part if any_job else conn.scalars(_WITH_OTHER_WORK, parameters).all()
         if busy:
             activities = load_activities(conn, tx.cache, busy, now)
-            recovered = {job.job_id for job in activities if not prevents_recovery(job, now)}
-            found.update(job_id for job_id in busy if job_id not in recovered)
-    request_checks(conn, found, now)
+            found.update(job.job_id for job in activities if prevents_recovery(job, now))
+            unmatched |= set(busy) - {job.job_id for job in activities}
+    request_checks(conn, found | unmatched, now)
+    tx.alerts.maybe_overdue |= unmatched
     return found
 
 
@@ -226,19 +229,27 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
     """
     scheduled = [one for one in runs if one.trigger is TriggerKind.SCHEDULE]
     standbys = {one.job_id: one for one in scheduled if one.reason is Reason.NOT_NEEDED}
-    removed = {one.id: one for one in scheduled if one.reason is Reason.CHANGED}
     behind = settle_lost_periods(tx.conn, standbys, check_again=False)
-    signals = {}
-    for part in sorted_chunks({one.job_id for one in scheduled} - behind):
-        for subject in SUBJECT.load_readable(tx.conn.scalars(_DOWN, {"ids": part})):
-            if subject.id in standbys and subject.trouble in {Trouble.MISSED, Trouble.LATE}:
-                signals[subject.id] = recovery_signal(standbys[subject.id])
-            elif subject.execution_id in removed and subject.trouble is Trouble.LATE:
-                signal = recovery_signal(removed[subject.execution_id])
-                signals[subject.id] = replace(signal, sign=SignalKind.SET_ASIDE)
+    # The problem may not be in an incident yet, so each signal says which ones it ends.
+    signals = [
+        replace(recovery_signal(run), ends=(Trouble.MISSED, Trouble.LATE))
+        for run in standbys.values()
+    ]
+    signals += [
+        replace(
+            recovery_signal(run),
+            sign=SignalKind.SET_ASIDE,
+            ends=(Trouble.LATE,),
+            execution_id=run.id,
+        )
+        for run in scheduled
+        if run.reason is Reason.CHANGED
+    ]
+    ids = {signal.id for signal in signals} - behind
+    down = find_alerting_subjects(tx.conn, ids) | ids & {signal.id for signal in tx.alerts.signals}
     now = max(one.finished_at or 0 for one in runs)
-    overdue = find_still_overdue(tx, signals, now, any_job=False)
-    add_signals(tx, [signals[key] for key in sorted(signals.keys() - overdue)])
+    down -= find_still_overdue(tx, down, now, any_job=False)
+    add_signals(tx, [signal for signal in signals if signal.id in down])
 
 
 def _load_other_losses(conn: Connection, result: Execution, lost: LostPeriods) -> list[Execution]:

@@ -1,6 +1,7 @@
 """The last steps of a transaction, which commit a change together with the alerts it causes."""
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from hashlib import blake2b
 from itertools import count
 
@@ -8,12 +9,14 @@ import structlog
 from sqlalchemy.exc import SQLAlchemyError
 
 from tocsin.domain.alerts.grouping import apply_signals
+from tocsin.domain.alerts.overdue_jobs import prevents_recovery
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_grouping_input, load_subjects
+from tocsin.store.sql.alerts.job_activity import load_activities
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
@@ -34,7 +37,13 @@ log = structlog.stdlib.get_logger("tocsin.alerts")
 
 def update_incidents(tx: Transaction) -> None:
     """Apply a transaction's health changes to incidents, or else store them for a retry."""
-    if new := tx.alerts.signals:
+    if tx.alerts.signals:
+        new = [
+            replace(signal, unless_overdue=True)
+            if signal.id in tx.alerts.maybe_overdue and signal.ends_problem
+            else signal
+            for signal in tx.alerts.signals
+        ]
         ids = sorted({signal.id for signal in new})
         if not process_signals(tx, ids, tx.alerts.now, new=new):
             store_signals(tx.conn, new)
@@ -72,7 +81,8 @@ def process_signals(
         signals = [*pop_deferred_signals(conn, ids), *new]
         infos = load_subjects(conn, tx.statements, tx.cache, signals)
         policies = StoredPolicies(conn, tx.cache.policies)
-        if postponed := _find_unmatched(signals, infos, policies):
+        signals, unchecked = _omit_void_recoveries(tx, signals, now)
+        if postponed := unchecked | _find_unmatched(signals, infos, policies):
             # After a retry they go to the end of the queue, or they would hide the others.
             unmatched = [signal for signal in signals if signal.id in postponed]
             store_signals(conn, unmatched, min_position=0 if new else now)
@@ -101,6 +111,20 @@ def process_signals(
         done = False
     conn.exec_driver_sql("RELEASE SAVEPOINT alarm")
     return done
+
+
+def _omit_void_recoveries(
+    tx: Transaction, signals: list[Signal], now: Millis
+) -> tuple[list[Signal], set[str]]:
+    """Apply ``Signal.unless_overdue``; also return the jobs that cannot be checked yet."""
+    unchecked, overdue = {signal.id for signal in signals if signal.unless_overdue}, set()
+    for part in sorted_chunks(unchecked.copy()):
+        for job in load_activities(tx.conn, tx.cache, part, now):
+            unchecked.remove(job.job_id)
+            if prevents_recovery(job, now):
+                overdue.add(job.job_id)
+    kept = [signal for signal in signals if not (signal.unless_overdue and signal.id in overdue)]
+    return kept, unchecked
 
 
 def _find_unmatched(
