@@ -9,7 +9,7 @@ from tests.support import build
 from tests.support.scale import examples
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Parent
-from tocsin.domain.dependencies.pairing import LinkedParent, find_need
+from tocsin.domain.dependencies.pairing import LinkedParent, find_need, find_standby_time
 from tocsin.domain.instant import parse_instant
 from tocsin.domain.schedule import Cron, Schedule
 from tocsin.domain.schedule.previous_time import newest_at_or_before
@@ -71,3 +71,8 @@ def test_the_search_is_short_for_rare_and_for_dense_schedules(monkeypatch, cron,
     found = newest_at_or_before(schedule, parse_instant("2104-02-28T00:00:00Z"))
     assert found == parse_instant(expected)
     assert len(calls) < 100
+
+
+def test_a_standby_in_an_unknown_time_zone_pairs_with_no_period():
+    standby, monitor = build.cron("0 * * * *", "Mars/Olympus"), build.cron("0 * * * *")
+    assert find_standby_time(standby, monitor, build.NOW) is None

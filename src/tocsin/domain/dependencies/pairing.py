@@ -118,7 +118,10 @@ def _find_periods(
 
 def find_standby_time(standby: Schedule, monitor: Schedule, period: Millis) -> Millis | None:
     """Return the first of a standby's scheduled times that pairs with its monitor's period."""
-    fire_time = standby.next_after(period - 1)
+    try:
+        fire_time = standby.next_after(period - 1)
+    except ValueError:  # An unknown time zone must not fail the claims of other jobs.
+        return None
     is_paired = fire_time is not None and newest_at_or_before(monitor, fire_time) == period
     return fire_time if is_paired else None
 
