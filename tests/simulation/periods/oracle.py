@@ -92,7 +92,7 @@ def _unrequested(history, successes, pieces):
     if len(successes) <= pieces:
         return
     works, executions = {call.work for call in successes}, {call.execution for call in successes}
-    repeatable = {run.execution for run in history.named if run.may_repeat}
+    repeatable = {run.execution for run in history.named if run.may_repeat and run.work in works}
     requests = [
         (run.at, run.work.job)
         for run in history.named

@@ -262,6 +262,29 @@ class Unscheduled(Shape):
         return {}
 
 
+class Windows(Shape):
+    """A call of ``sync`` or ``export`` does the work of all periods after its ``{{ since }}``."""
+
+    parents = {"sync": (), "report": ("sync",), "export": ("sync",)}
+    openings = _split("fail:sync,kill:sync fail:export,kill:export")
+    remedies = _split(
+        "period for:sync retry:sync bulk backfill:export downstream:sync bulk-uncertain"
+        " downstream-uncertain:sync"
+    )
+    others = _split(
+        "break:sync heal expire outage slow:sync abort:sync pause:sync resume skip:sync"
+        " cancel:export trigger:sync for:export retry:export retry-oldest:sync incident"
+        " incident-uncertain backfill:sync all:sync repair:sync"
+    )
+
+    async def create(self, namespace):
+        # With `allow`, the user accepts that concurrent windows overlap.
+        window = {"query": "?since={{ since }}", "overlap": "queue", **ONCE}
+        await namespace.add_job("sync", **self._root(), **window)
+        await namespace.add_job("report", after=["sync"], wait=WAIT, **ONCE)
+        await namespace.add_job("export", after=["sync"], wait=WAIT, **window)
+
+
 SHAPES = {
     "chain": Chain,
     "diamond": Diamond,
@@ -269,4 +292,5 @@ SHAPES = {
     "payday": Payday,
     "standby": Standby,
     "unscheduled": Unscheduled,
+    "windows": Windows,
 }

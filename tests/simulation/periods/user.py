@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+from dataclasses import replace
 from math import inf
 
 from tests.simulation.alerts.clock import DAY, from_rfc3339
@@ -18,7 +19,7 @@ from tests.simulation.periods.history import (
     Snapshot,
     Work,
 )
-from tests.simulation.periods.world import STEP, Namespace, rfc3339, short
+from tests.simulation.periods.world import STEP, Namespace, at, rfc3339, short
 
 REPAIR_TIMEOUT = 15 * STEP
 BURST = 3
@@ -40,6 +41,8 @@ class User(Namespace):
         self._rounds = 0
         self._backfills = {}
         self._retried_times = {}
+        self._retries = set()
+        """The executions that single retries have created."""
 
     def _work(self, job, fire_time):
         return Work(job, self.shape.period(fire_time))
@@ -172,15 +175,16 @@ class User(Namespace):
                 if run["retry_of"] == original["id"] and run["id"] not in known
             ]
         for run in retries:
+            self._retries.add(run["id"])
             work = self._work(job, await self._fire_time(run))
             self.history.named.append(NamedRun(work, now, run["id"]))
 
     async def do_retry_oldest(self, job):
         await self.do_retry(job, 0)
 
-    def _note_acceptance(self, options, jobs, at):
+    def _note_acceptance(self, options, jobs, time):
         if options.get("repeat_uncertain"):
-            self.history.accepted += [Acceptance(job, at) for job in jobs]
+            self.history.accepted += [Acceptance(job, time) for job in jobs]
 
     async def do_bulk(self, **options):
         now = self.world.now
@@ -338,14 +342,35 @@ class User(Namespace):
             for listed in await self.items(f"/jobs/{job}/backfills"):
                 if (backfill := self._backfills.get(listed["id"])) and listed["finished_at"]:
                     backfill.ended = from_rfc3339(listed["finished_at"])
-        self.history.calls += [
-            Call(
-                self._work(call.job, call.fire_time),
-                call.started,
-                call.ended,
-                call.succeeded,
-                call.execution,
-                call.responded,
-            )
-            for call in self.received
+        for call in self.received:
+            own = self._work(call.job, call.fire_time)
+            result = call.started, call.ended, call.succeeded, call.execution, call.responded
+            works = [*self._earlier_works(call), own]
+            self.history.calls += [Call(work, *result) for work in works]
+            self._extend_request(call, works[:-1])
+
+    def _earlier_works(self, call):
+        """Return the other periods in a call's window, if its parents had reported them done."""
+        if "since" not in call.query:
+            return []
+        since = from_rfc3339(call.query["since"])
+        ended = [earlier for earlier in self.history.calls if earlier.ended <= call.started]
+        done = {earlier.work for earlier in ended if earlier.succeeded and earlier.responded}
+        repeats = (run for run in self.history.named if run.may_repeat and run.at <= call.started)
+        for run in repeats:  # A person who asks for a repeat does not accept the earlier result.
+            if not any(last.work == run.work and last.started >= run.at for last in ended):
+                done.discard(run.work)
+        return [
+            work
+            for work in dict.fromkeys(due.work for due in self.history.due)
+            if work.job == call.job and since < at(work.period) < call.fire_time
+            if done.issuperset(self._needs(work))
         ]
+
+    def _extend_request(self, call, earlier):
+        """A retry asks for its whole window; ``--for`` for the time since the previous period."""
+        named = next((run for run in self.history.named if run.execution == call.execution), None)
+        if named is not None and named.may_repeat:
+            since = -inf if call.execution in self._retries else call.fire_time - DAY
+            asked = (work for work in earlier if at(work.period) > since)
+            self.history.named += [replace(named, work=work) for work in asked]

@@ -73,12 +73,17 @@ def _wait(backfill: Backfill, wait: Wait, now: Millis) -> Turn:
 
 def _is_ahead(time: Millis, checked: Sequence[CheckedNeed], parents: Sequence[Backfill]) -> bool:
     """Whether a followed backfill has yet to run what a period needs."""
-    needed = [
-        MAX_INSTANT if check.standing is Standing.AWAITED else check.need.period or 0
-        for check in checked
-    ]
-    last = max([time, *needed])
+    last = max([time, *map(_last_useful_time, checked)])
     return any(parent.running and (parent.next_period or 0) <= last for parent in parents)
+
+
+def _last_useful_time(check: CheckedNeed) -> Millis:
+    """Return the last of a parent's periods whose run can meet a need; a later window can."""
+    parent = check.parent.subject
+    has_windows = isinstance(parent, Job) and parent.spec.target.uses_since
+    if check.standing is Standing.AWAITED or (check.standing is Standing.BLOCKED and has_windows):
+        return MAX_INSTANT
+    return check.need.period or 0
 
 
 def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedNeed]) -> bool:

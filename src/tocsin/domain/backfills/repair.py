@@ -135,8 +135,10 @@ class _Planner:
             nodes = by_job[job_id]
             for node in nodes:
                 self._inherit_obstacle(node)
+            wanted = [node.period for node in nodes if not (node.advice or node.waits)]
+            self._release_waived(nodes, wanted)
             leftovers += [Leftover(one.job, one.period, one.advice) for one in nodes if one.advice]
-            if wanted := [node.period for node in nodes if not (node.advice or node.waits)]:
+            if wanted:
                 steps[job_id] = Selection(
                     job=nodes[0].job,
                     scheduled=[period.key.time for period in wanted],
@@ -250,6 +252,17 @@ class _Planner:
             if parent.advice or (parent.waits and node.period.state is PeriodState.OPEN):
                 node.advice = node.advice or _describe_block(node, need)
             node.waits |= parent.waits
+
+    def _release_waived(self, nodes: Sequence[_Node], wanted: Sequence[Period]) -> None:
+        """A waived period needs no decision if the window of a repaired one will do it."""
+        if not nodes[0].job.spec.target.uses_since:
+            return
+        end = max((period.key.time for period in wanted if period.key.is_regular), default=0)
+        for node in nodes:
+            parents = (self._nodes[parent_id] for _, parent_id in node.parents)
+            is_inside = node.period.state is PeriodState.WAIVED and node.period.key.time < end
+            if is_inside and not any(parent.advice or parent.waits for parent in parents):
+                node.advice = None
 
     def _load(self, job: Job, key: PeriodKey) -> Period:
         return self._reader.load_periods(job, [key])[key]

@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from enum import StrEnum
+from operator import itemgetter
 
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
@@ -137,8 +138,14 @@ def _find_state(
             return PeriodState.WAIVED, Reason.REQUESTED, None
         return PeriodState.IN_PROGRESS, Cause.EXPECTED, None
 
-    ended = [*runs, *(run for run in evidence.windows if run.state is State.SUCCEEDED)]
-    ended.sort(key=_creation_order, reverse=True)
+    # A window counts from its end: it may have waited while a newer run of this period failed.
+    order = [(_creation_order(run), run) for run in runs]
+    order += [
+        ((run.finished_at or 0, MAX_INSTANT, run.fire_time), run)
+        for run in evidence.windows
+        if run.state is State.SUCCEEDED
+    ]
+    ended = [run for _, run in sorted(order, key=itemgetter(0), reverse=True)]
     success = next((run for run in ended if run.state is State.SUCCEEDED), None)
     later = ended if success is None else ended[: ended.index(success)]
     if success is not None and not any(map(has_failed, later)):
