@@ -17,8 +17,8 @@ from tocsin.api.alerts.schemas import (
 )
 from tocsin.api.context import ApiContext
 from tocsin.api.resources.documents import add_document_routes, document_json
+from tocsin.pacing import cooperatively
 from tocsin.services.alerts.schemas import BoardIn, RuleIn, SilenceIn
-from tocsin.services.common.pacing import cooperatively
 from tocsin.store.port.documents import Document, DocumentKind
 
 

@@ -28,9 +28,9 @@ from tocsin.domain.calendars.model import (
 )
 from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
+from tocsin.pacing import cooperatively
 from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
-from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
 from tocsin.services.workers.workspace import Workspace

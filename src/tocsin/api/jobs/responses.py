@@ -13,7 +13,7 @@ from tocsin.api.http.conditional_requests import etag
 from tocsin.api.http.responses import JSON, replay_headers
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import job_json
-from tocsin.services.common.pacing import cooperatively
+from tocsin.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.store.port import JobView
 

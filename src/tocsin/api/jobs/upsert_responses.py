@@ -12,7 +12,7 @@ from tocsin.api.http.error_responses import ErrorBudget, error_response
 from tocsin.api.http.responses import JSON
 from tocsin.api.http.schemas import Problem
 from tocsin.domain.errors import TocsinError
-from tocsin.services.common.pacing import cooperatively
+from tocsin.pacing import cooperatively
 from tocsin.services.jobs.upserts import Outcome, Result, UpsertedJob
 
 

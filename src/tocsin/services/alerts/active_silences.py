@@ -10,8 +10,8 @@ from tocsin.domain.alerts.rules_and_silences import Silence
 from tocsin.domain.alerts.selectors import STEP_COST
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
+from tocsin.pacing import cooperatively
 from tocsin.services.alerts.incidents import load_all_subjects
-from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import AlertStore, DocumentStore, JobStore, MonitorDefinitionStore
 from tocsin.store.port.alerts import IncidentView

@@ -10,7 +10,7 @@ import orjson
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
-from tocsin.services.common.pacing import cooperatively
+from tocsin.pacing import cooperatively
 from tocsin.store.port import IdempotentRequest
 
 _KEY = re.compile(r"[\x21-\x7e]{1,255}")

@@ -16,9 +16,9 @@ from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.runners.managed_jobs import mark_managed
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.pacing import Pacer
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import load_calendars
-from tocsin.services.common.pacing import Pacer
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import MAX_PROBLEMS

@@ -6,7 +6,7 @@ from typing import Generic, TypeVar
 from tocsin.domain.dependencies.graph import Follower
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
-from tocsin.services.common.pacing import cooperatively
+from tocsin.pacing import cooperatively
 from tocsin.store.port import ChildReader, JobStore
 from tocsin.store.port.dependencies import FollowerCursor
 from tocsin.store.port.write_cost import JOBS_PER_READ

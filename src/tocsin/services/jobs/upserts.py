@@ -12,9 +12,9 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.jobs.model import Job, JobStatus, same_json
+from tocsin.pacing import Pacer
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
-from tocsin.services.common.pacing import Pacer
 from tocsin.services.common.validation import STRICT, require_object
 from tocsin.services.jobs.creation_validation import BATCH_SLICE
 from tocsin.services.jobs.dependencies import sort_parents_first

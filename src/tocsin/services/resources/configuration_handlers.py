@@ -11,9 +11,9 @@ from tocsin.domain.instant import format_instant
 from tocsin.domain.resources.kinds import plural
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.schedule.open_days import decode_open_days
+from tocsin.pacing import cooperatively
 from tocsin.services.calendars.service import CalendarService
 from tocsin.services.common.documents import DocumentService
-from tocsin.services.common.pacing import cooperatively
 from tocsin.services.resources.steps import (
     Handler,
     Resource,

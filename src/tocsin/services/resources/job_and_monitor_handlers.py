@@ -26,8 +26,8 @@ from tocsin.domain.resources.references import (
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.redaction import MASK
 from tocsin.domain.sources.names import source_tag
+from tocsin.pacing import cooperatively
 from tocsin.services.common.masking import masked_definition
-from tocsin.services.common.pacing import cooperatively
 from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parents_first
 from tocsin.services.jobs.service import JobService

@@ -18,11 +18,11 @@ from tocsin.domain.sources.entries import apply_entry, list_removals
 from tocsin.domain.sources.model import MAX_WARNINGS, EntryWarning, Inventory, Source
 from tocsin.domain.sources.names import monitor_name, monitor_prefix, source_tag
 from tocsin.domain.value import Json
+from tocsin.pacing import cooperatively
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.inventories import Comparison, compare_inventory
 from tocsin.services.common.masking import masked_definition, masked_diff
-from tocsin.services.common.pacing import cooperatively
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache

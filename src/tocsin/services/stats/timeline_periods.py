@@ -15,7 +15,7 @@ from tocsin.domain.stats.timeline_periods import (
     monitor_pause_periods,
     silence_periods,
 )
-from tocsin.services.common.pacing import cooperatively
+from tocsin.pacing import cooperatively
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import AuditStore, DocumentStore, JobStore, MonitorStore
 from tocsin.store.port.documents import DocumentKind

@@ -4,7 +4,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
-from tocsin.services.common import pacing
+from tocsin import pacing
 
 
 @pytest.mark.parametrize(("seconds", "turns"), [(0, 1), (0.003, 1), (0.009, 4), (5, 11)])
