@@ -1,16 +1,18 @@
 """Incidents and notifications do not depend on which results share a transaction."""
 
 import random
+from functools import partial
 
 import pytest
 
 from tests.support import drive
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import MINUTE, NOW, SECOND, every, fail, succeed
+from tests.support.build import MINUTE, NOW, SECOND, every, fail, succeed, triggered
 from tests.support.monitors import report
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.instant import DAY
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 
@@ -85,3 +87,29 @@ async def play_reports(seed: int, batching: random.Random | None) -> list:
 @pytest.mark.parametrize("seed", range(20))
 async def test_reports_have_the_same_effect_in_any_batches(seed):
     assert await play_reports(seed, random.Random(seed)) == await play_reports(seed, None)
+
+
+async def play_runs(seed: int, batching: random.Random | None) -> list:
+    rng, store = random.Random(seed), InMemory()
+    desk, seen = await AlertDesk(store).open(), []
+    await desk.rule(failures=rng.randrange(1, 4), longest=rng.choice((None, SECOND)))
+    await store.refresh_policies()
+    await drive.join(store)
+    job = await desk.job("it", schedule=every(DAY), retry=RetryPolicy(max_attempts=1))
+    ends = (fail, fail, succeed, partial(succeed, duration_ms=2.0 * SECOND))
+    for _ in range(4):
+        now = desk.clock.now()
+        for number in range(rng.randrange(1, 6)):
+            await drive.trigger(store, triggered(job, now - 9 + number), now=now)
+        claims = sorted(await drive.claim_all(store, now), key=lambda claim: claim.execution.id)
+        for batch in split([rng.choice(ends)(claim, now) for claim in claims], batching):
+            await drive.record(store, *batch, now=now)
+        await desk.wait(rng.choice((SECOND, 2 * MINUTE, 11 * MINUTE)))
+        seen.append(await describe(desk))
+    await store.close()
+    return seen
+
+
+@pytest.mark.parametrize("seed", range(20))
+async def test_runs_have_the_same_effect_in_any_batches(seed):
+    assert await play_runs(seed, random.Random(seed)) == await play_runs(seed, None)

@@ -4,11 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from collections.abc import Set as AbstractSet
 
 from tocsin.domain.alerts.job_deadlines import needs_deadline
-from tocsin.domain.alerts.job_signals import (
-    failure_signal,
-    is_miss,
-)
-from tocsin.domain.alerts.signal import Signal
+from tocsin.domain.alerts.job_signals import is_miss
 from tocsin.domain.executions.missed_runs import is_excused
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
@@ -100,8 +96,8 @@ class Streaks:
         self.failing_since: dict[str, Millis] = {}
         self.reset_by: dict[str, Execution] = {}
         """Successes between two failures."""
-        self.transient: list[Signal] = []
-        """Failures that a success in the same batch has ended."""
+        self.ignored: set[str] = set()
+        """The ids of the successes that do not count."""
         last, failures = self.last, self.failures
         failed = {job_id: list(runs) for job_id, runs in earlier.items()}
         for result in results:
@@ -112,11 +108,10 @@ class Streaks:
                 continue
             if job_id in failed:
                 if failed[job_id] and not makes_up_for(result, failed[job_id]):
+                    self.ignored.add(result.id)
                     continue
                 del failed[job_id]
-                if count := failures.pop(job_id, 0):
-                    since = self.failing_since[job_id]
-                    self.transient.append(failure_signal(last[job_id], count=count, since=since))
+                failures.pop(job_id, None)
             last[job_id] = result
 
     def _add_failure(self, result: Execution) -> None:

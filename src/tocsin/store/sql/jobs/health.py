@@ -1,6 +1,7 @@
 """What finished runs do to the health and deadlines of their jobs."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from functools import partial
 
 from sqlalchemy import Connection, select
@@ -14,7 +15,7 @@ from tocsin.domain.alerts.job_signals import (
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.executions.finished_runs import Outcomes, Streaks
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.store.sql.alerts.job_deadlines import add_lost_periods
@@ -69,6 +70,9 @@ def _record_results(
     failing = load_earlier_failures(tx, results) if trouble.failing else {}
     streaks = Streaks(results, failing, partial(success_makes_up_for, tx))
     last, failures = streaks.last, streaks.failures
+    earlier = []
+    if len(last) < len(results) and (limits is not NO_LIMITS or streaks.failing_since):
+        earlier = _earlier_signals(conn, results, streaks, limits)
     for ended, counts in ((streaks.reset_by, {}), (last, failures)):
         if ended:
             tx.statements.set_health(conn, _health_rows(ended, counts, streaks.failing_since))
@@ -76,17 +80,17 @@ def _record_results(
     if trouble.deadlines:
         settle_lost_periods(conn, streaks.reset_by, check_again=False)
         behind = settle_lost_periods(conn, last, check_again=limits.has_skip_limit)
-    signals = [*streaks.transient]
+    signals = [*earlier]
     signals += [
         failure_signal(last[job_id], count=count, since=since)
         for job_id, (since, count) in _load_failure_streaks(conn, sorted(failures)).items()
     ]
     delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
-    if trouble.down or trouble.deadlines or failing or streaks.transient:
+    if trouble.down or trouble.deadlines or failing or earlier:
         # After the writes above, which may have waited for a sweep that opened an incident.
         succeeded = last.keys() - failures.keys()
         down = find_alerting_subjects(conn, succeeded)
-        down |= succeeded & {one.id for one in streaks.transient}
+        down |= succeeded & {signal.id for signal in earlier}
         at = max([now, *(last[job_id].finished_at or 0 for job_id in down)])
         still_down = down & behind | find_still_overdue(
             tx, down - behind, at, any_job=limits.has_skip_limit
@@ -95,6 +99,33 @@ def _record_results(
         recovered = sorted(down - still_down - delayed.keys())
         signals += [recovery_signal(last[job_id]) for job_id in recovered]
     return [*signals, *delayed.values()]
+
+
+def _earlier_signals(
+    conn: Connection, results: Sequence[Execution], streaks: Streaks, limits: RunLimits
+) -> list[Signal]:
+    """Return the signals of the results before each job's last; call it before health changes."""
+    counted = [run for run in results if run.id not in streaks.ignored]
+    troubled = {
+        run.job_id
+        for run in counted
+        if run.state is State.FAILED or late_or_slow_signal(run, limits)
+    }
+    runs = [
+        run for run in counted if run.job_id in troubled and run is not streaks.last[run.job_id]
+    ]
+    stored = _load_failure_streaks(conn, sorted({run.job_id for run in runs}))
+    signals = []
+    for run in runs:
+        since, count = stored.pop(run.job_id, (0, 0))
+        if run.state is State.FAILED:
+            since = since if count else run.finished_at or 0
+            stored[run.job_id] = since, count + 1
+            signals.append(failure_signal(run, count=count + 1, since=since))
+        else:
+            signal = late_or_slow_signal(run, limits) or recovery_signal(run)
+            signals.append(replace(signal, unless_overdue=True))
+    return signals
 
 
 def _late_or_slow_signals(
