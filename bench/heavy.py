@@ -98,6 +98,8 @@ def _send_phase(
         for request in requests:
             began = now_ms()
             status = loud.send(request.method, request.path, request.body)
+            while now_ms() < request.until:
+                status = loud.send(request.method, request.path, request.body)
             span = range(began, now_ms() + 1)
             if status >= 500 and status != 507:
                 raise RuntimeError(f"{request.label} got {status}")

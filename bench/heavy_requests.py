@@ -2,11 +2,12 @@
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from typing import Any
 
 import orjson
+from tests.support.process import now_ms, rfc3339
 
 API = "/api/v1"
 MIB = 1_048_576
@@ -30,6 +31,8 @@ class Request:
     method: str
     path: str
     body: bytes | None = None
+    until: int = 0
+    """It is repeated until this time."""
 
 
 def _request(label: str, method: str, path: str, body: object = None) -> Request:
@@ -165,6 +168,20 @@ def phases(
             *family("many", 30_000),
         ]
 
+    def scheduled_children() -> Sequence[Request]:
+        due = now_ms() + round(5_000 + 30_000 * scale)
+        parent = {"schedule": {"at": rfc3339(due)}, "target": {"log": "x"}}
+        children = jobs(30_000, "timed", schedule=None, after=["timed"], target={"log": "x"})
+        waiting = _request("while they fire", "GET", "/executions?limit=1")
+        return [
+            _request("a parent", "PUT", "/jobs/timed", parent),
+            *(
+                _request("children", "PUT", "/jobs:batch", {"jobs": children[at : at + 10_000]})
+                for at in range(0, len(children), 10_000)
+            ),
+            replace(waiting, until=due + round(3_000 + 20_000 * scale)),
+        ]
+
     def large_children() -> Sequence[Request]:
         target = {"url": url, "body": [[]] * 85_000}
         return [
@@ -226,6 +243,7 @@ def phases(
     yield "batches", batches
     yield "calendar edits", calendar_edits
     yield "large definitions", large_definitions
+    yield "scheduled children", scheduled_children
     yield "many children", many_children
     yield "large children", large_children
     yield "large calendars", large_calendars
