@@ -23,7 +23,7 @@ BATCH = 1_000
 """Maximum executions per claim."""
 
 SMALL_BATCH = 250
-"""Batch size while exact claims are expected, since they wait for the running batch."""
+"""Batch size while exact claims or other namespaces may have to wait for the running batch."""
 
 NEVER: Millis = 10**15
 
@@ -202,7 +202,7 @@ class DueClaimLoop(ClaimLoop):
     @property
     def claim_limit(self) -> int:
         """The maximum number of executions to ask for in the next claim request."""
-        batch = SMALL_BATCH if self._claimer.dispatcher.yielding else BATCH
+        batch = SMALL_BATCH if self._claimer.is_shared else BATCH
         return min(batch, self._slots, self._capacity.free_slots)
 
     def record_result(self, now: Millis, result: ClaimOutcome) -> None:
@@ -262,7 +262,7 @@ class PrefetchLoop(ClaimLoop):
         skipped = saturated | capacity.busy_jobs()
         # Turns are for one loop, and shorter ones are more even.
         hurried = self._exact.expects_claims() or len(self._backlog.behind) > 1
-        batch = SMALL_BATCH if hurried else BATCH
+        batch = SMALL_BATCH if hurried or self._claimer.is_shared else BATCH
         ahead = min(batch, capacity.ahead_limit)
         slots = self._exact.claim_limit
         # The two loops skip different busy lanes.
@@ -287,7 +287,7 @@ class PrefetchLoop(ClaimLoop):
         if self._was_empty and wake_at is not None and wake_at - self._lookahead_ms > now:
             # After an idle period, claim as early as possible, in case a burst follows.
             return min(poll_at, wake_at - self._lookahead_ms)
-        if self._has_claimed:
+        if self._has_claimed and not self._claimer.is_alone:
             # A node claims what has come into reach since any node's last poll. At equal
             # intervals, the one that follows the longest gap would always get the most.
             early = crc32(f"{self._lease.incarnation}{now}".encode()) % (self._poll // 2)

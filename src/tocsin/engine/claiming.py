@@ -19,6 +19,7 @@ from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcome_log import log_outcomes
 from tocsin.engine.turns import Turns
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, ClaimScope, ClaimStore, JobStore
+from tocsin.store.port.maintenance import PendingWork
 
 BUFFER_BATCH = 250
 """Claims buffered per batch: about 1 ms of work."""
@@ -70,11 +71,20 @@ class Claimer:
         """When work was last claimed at its due time."""
         self.pools_waiting = False
         """Whether the last claim left executions waiting for a pool."""
+        self.is_alone = False
+        """Whether no other node is registered."""
+        self.is_shared = False
+        """Whether several namespaces use the store. Each waits for the others' claims."""
         self._wake_at: Millis | None = None
         self._exact_at: Millis | None = None
         self._in_progress: set[asyncio.Future[None]] = set()
         self.on_unconfirmed: Callable[[], None] = lambda: None
         """Called when a request failed: its commit may have happened all the same."""
+
+    def note_neighbours(self, pending: PendingWork) -> None:
+        """Take in who else uses the store."""
+        self.is_alone = not pending.has_several_nodes
+        self.is_shared = pending.has_several_namespaces
 
     async def claim(
         self,
@@ -103,6 +113,7 @@ class Claimer:
             busy_jobs=self.dispatcher.capacity.busy_jobs() | self.excluded_jobs,
             capabilities=self.dispatcher.capabilities,
             yielding=self.dispatcher.yielding,
+            is_shared=self.is_shared,
             scope=scope,
             held_bytes=self.dispatcher.capacity.definitions.by_namespace(self.clock.monotonic()),
             resting=self.dispatcher.capacity.definitions.find_resting(self.clock.monotonic()),

@@ -1,6 +1,7 @@
 """A shared poll for maintenance work, so that an idle node queries once a second."""
 
 import asyncio
+from collections.abc import Callable
 
 from tocsin.domain.instant import Millis
 from tocsin.engine.clock import Clock
@@ -27,6 +28,7 @@ class WorkPoller:
         self._backoff = LoopBackoff("lookout", meter)
         self._waiting: dict[asyncio.Future[None], WorkPredicate] = {}
         self._wake = asyncio.Event()
+        self.on_result: Callable[[PendingWork], None] = lambda _pending: None
         self._pending: PendingWork | None = None
         self._polled_at = float("-inf")
 
@@ -59,6 +61,7 @@ class WorkPoller:
             self._pending, due = None, list(self._waiting)
         else:
             self._backoff.record_success()
+            self.on_result(pending)
             if pending.outbox_at is not None and pending.outbox_at <= now:
                 self.wake()
         for one in due:

@@ -22,6 +22,7 @@ from tocsin.engine.claim_loops import BATCH, SMALL_BATCH, DueClaimLoop, Prefetch
 from tocsin.engine.claim_recovery import ClaimReconciler
 from tocsin.engine.claiming import BUFFER_BATCH, Claimer, ClaimOutcome
 from tocsin.store.port import ClaimRequest, ClaimResult, Planner
+from tocsin.store.port.maintenance import PendingWork
 
 ALLOW = {"overlap": Overlap.ALLOW}
 SKIP = {"overlap": Overlap.SKIP}
@@ -60,7 +61,7 @@ class FireBench(Bench):
     def __init__(self, *, horizon: Millis = 1_000, poll: Millis = 500, **options: Any) -> None:
         super().__init__(**options)
         self.store = Asked()
-        claiming = Claimer(
+        claiming = self.claimer = Claimer(
             store=self.store,
             dispatcher=self.dispatcher,
             lease=self.lease,
@@ -293,6 +294,33 @@ def test_more_than_one_batch_is_claimed_without_a_pause() -> None:
         assert bench.dispatcher.buffered_count == BATCH
         assert await bench.step() > 0
         assert bench.dispatcher.buffered_count == BATCH + 1
+
+    play(story)
+
+
+@pytest.mark.parametrize(("is_shared", "limit"), [(False, BATCH), (True, SMALL_BATCH)])
+def test_claims_are_small_beside_other_namespaces(is_shared, limit):
+    async def story():
+        bench = FireBench(max_held=100_000, max_in_flight=10_000)
+        await bench.join()
+        bench.claimer.note_neighbours(PendingWork(has_several_namespaces=is_shared))
+        await bench.step()
+        exact, ahead = bench.store.requests
+        assert (exact.exact_limit, ahead.ahead_limit, exact.is_shared) == (limit, limit, is_shared)
+
+    play(story)
+
+
+@pytest.mark.parametrize("has_peers", [False, True])
+def test_only_a_node_with_peers_polls_at_varying_intervals(has_peers):
+    async def story():
+        bench, delays = FireBench(), set()
+        await bench.join(*(jobs_at(NOW + 900 + 500 * step, 1)[0] for step in range(4)))
+        bench.claimer.note_neighbours(PendingWork(has_several_nodes=has_peers))
+        for _ in range(3):
+            delays.add(await bench.ahead.step(bench.clock.now()) - bench.clock.now())
+            bench.clock.pass_by(500)
+        assert (len(delays) == 3) if has_peers else (delays == {500})
 
     play(story)
 

@@ -81,6 +81,8 @@ class ClaimRequest:
     """Jobs with any other ``Target.required_capability`` are left for other nodes."""
     yielding: frozenset[str] = frozenset()
     """Namespaces that are behind. Of the work that the claim reads, theirs goes last."""
+    is_shared: bool = False
+    """Whether several namespaces use the store, so that the claim must be short."""
     scope: ClaimScope | None = None
     held_bytes: Mapping[str, int] = field(default_factory=dict)
     """The ``large_definitions`` that the node's claims still hold, by namespace."""

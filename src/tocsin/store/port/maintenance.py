@@ -49,6 +49,9 @@ class PendingWork:
     """When a running backfill is next to be checked."""
     lease_end_at: Millis | None = None
     """When the first lease ends."""
+    has_several_nodes: bool = False
+    has_several_namespaces: bool = False
+    """Whether jobs and monitors are in more than one."""
     orphans: bool = False
     """Whether executions are claimed by a node that is no longer registered."""
     unfinished_batches: bool = False

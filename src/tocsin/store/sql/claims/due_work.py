@@ -64,6 +64,9 @@ ROOM_RETRY_DELAY: Millis = 100
 MAX_EXAMINED_FIRES = 10_000
 """A soft limit on fire times per claim, so that it ends well within the lease."""
 
+MAX_SHARED_CHILDREN = 40
+"""Timers of children per claim, beside other namespaces. Each costs as much as five plain ones."""
+
 
 class ClaimTransaction:
     """A transaction that claims due work: it reads in bulk, plans each item and writes in bulk.
@@ -94,6 +97,7 @@ class ClaimTransaction:
         self._left_from: list[Millis] = []
         """The due times from which a limit has left work unclaimed."""
         self._examined = 0
+        self._children = 0
         self._claims: list[Claim] = []
         self._closed: list[Execution] = []
         self._completed: list[str] = []
@@ -138,7 +142,8 @@ class ClaimTransaction:
         )
         if admission is not None and admission.wake_at is not None:
             due = due._replace(exact=min(admission.wake_at, due.exact or admission.wake_at))
-        if (retry_at := self._retry_at) is not None:
+        # A run that begins to wait for its parents is progress, even without a claim.
+        if (retry_at := now + 1 if self._children and self._more else self._retry_at) is not None:
             due = due._replace(exact=min(retry_at, due.exact or retry_at))
         return ClaimResult(
             claims=bind_claims(self._tx, claims, now),
@@ -322,6 +327,10 @@ class ClaimTransaction:
             self._broken_timers.append(job_id)
             return True
         request = self._request
+        if exact and job.spec.after:
+            if request.is_shared and self._children >= MAX_SHARED_CHILDREN:
+                return False
+            self._children += 1
         until = request.now if exact else request.ahead_until
         schedule = job.spec.schedule
         try:

@@ -28,7 +28,7 @@ from tocsin.store.sql.dependencies.work import HAS_UNFINISHED_WORK
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.jobs.batch_lock import HAS_UNFINISHED_BATCH
 from tocsin.store.sql.jobs.tables import TIMED_PAUSE, jobs
-from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, watches
+from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, monitors, watches
 from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.secrets.tables import secrets
@@ -66,6 +66,12 @@ _ALL = NEXT_ALARM.add_columns(
     exists().where(documents.c.kind == DocumentKind.SOURCE.value).label("sources"),
     HAS_UNFINISHED_BATCH.label("batches"),
     HAS_UNFINISHED_WORK.label("marks"),
+    select(func.count()).select_from(nodes).scalar_subquery().label("nodes"),
+    *(
+        select(pick(table.c.namespace)).scalar_subquery()
+        for table in (jobs, monitors)
+        for pick in (func.min, func.max)
+    ),
 )
 
 
@@ -94,6 +100,8 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         resume_at=found.resume,
         backfill_at=found.backfill,
         lease_end_at=lease_end_at,
+        has_several_nodes=found.nodes > 1,
+        has_several_namespaces=len(set(found[-4:]) - {None}) > 1,
         orphans=owner is not None
         and not set(conn.scalars(_LIVING)).issuperset(list_claim_owners(conn)),
         unfinished_batches=bool(found.batches),
