@@ -34,6 +34,7 @@ _FORMS = [
         rf"{_WORD} {_DAY}(?:st|nd|rd|th)?,? {_YEAR}",
     )
 ]
+_FOUR_DIGITS = re.compile(r"\d{4}")
 _ANY_ORDER = re.compile(r"\d\d?[-/]\d\d?[-/]\d{2,4}")
 _LOOKS_LIKE_DATE = re.compile(r"\d{1,4}[-/.]\d|\d{5}")
 _RANGE = re.compile(r" ?(?:\.\.|to|[-/\u2013]) ?")
@@ -53,14 +54,17 @@ class DateRange(NamedTuple):
         return range(self.first, self.last + 1)
 
     def __str__(self) -> str:
-        days = dict.fromkeys(day_to_date(day).isoformat() for day in (self.first, self.last))
-        return f"{'..'.join(days)} {self.name}".rstrip()
+        last = "" if self.last == self.first else f"..{day_to_date(self.last).isoformat()}"
+        return f"{day_to_date(self.first).isoformat()}{last} {self.name}".rstrip()
 
 
 def make_date_range(first: int, last: int, name: str) -> DateRange:
     """Build a range with a one-line name; raises ``ValueError`` if it is reversed or too long."""
-    words = "".join(char if char.isprintable() else " " for char in name).split()
-    found = DateRange(first, last, " ".join(words).lstrip(" ,;:.#/-\u2013")[:MAX_NAME].rstrip())
+    if not name.isprintable():
+        name = "".join(char if char.isprintable() else " " for char in name)
+    found = DateRange(
+        first, last, " ".join(name.split()).lstrip(" ,;:.#/-\u2013")[:MAX_NAME].rstrip()
+    )
     if not 1 <= len(found.days) <= MAX_CLOSED_RUN:
         raise ValueError(
             f"{quote_for_error(str(found))} must end after it begins, "
@@ -143,7 +147,7 @@ def _read_row(dated: list[str], names: list[str]) -> DateRange:
 
 def _read_date(text: str) -> tuple[int, str] | None:
     """Return the day with which a text begins, and the rest of the text."""
-    for form in _FORMS:
+    for form in _FORMS if _FOUR_DIGITS.search(text) else ():  # Most texts are names.
         if match := form.match(text):
             month = _MONTHS.get(match["month"].lower(), match["month"])
             with suppress(ValueError):

@@ -10,13 +10,12 @@ from tocsin.domain.alerts.rules_and_silences import Silence
 from tocsin.domain.alerts.selectors import STEP_COST
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
-from tocsin.pacing import cooperatively
+from tocsin.pacing import Pacer, cooperatively
 from tocsin.services.alerts.incidents import load_all_subjects
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import AlertStore, DocumentStore, JobStore, MonitorDefinitionStore
 from tocsin.store.port.alerts import IncidentView
 from tocsin.store.port.documents import DocumentKind
-from tocsin.store.port.pauses import pause_for_store
 
 
 class _Store(AlertStore, DocumentStore, JobStore, MonitorDefinitionStore, Protocol): ...
@@ -97,7 +96,7 @@ async def _covering_silences(
     active: Sequence[tuple[Silence, Millis]], subjects: Sequence[Subject]
 ) -> Sequence[ActiveSilence]:
     """Return the silences that apply to any of the jobs and monitors, latest end time first."""
-    found, spent = [], 0
+    found, spent, pacer = [], 0, Pacer()
     for silence, until in active:
         ids: list[str] = []
         size = max(1, STEP_COST // silence.scope.cost)
@@ -106,7 +105,7 @@ async def _covering_silences(
             ids += (subject.id for subject in silence.scope.select(part))
             if (spent := spent + len(part) * silence.scope.cost) > STEP_COST:
                 spent = 0
-                await pause_for_store()
+                await pacer.pause()
         if ids:
             found.append(ActiveSilence(silence=silence, active_until=until, subject_ids=ids))
     return sorted(found, key=lambda one: -one.active_until)

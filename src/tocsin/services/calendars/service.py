@@ -24,6 +24,7 @@ from tocsin.domain.rehearsal import Rehearsal
 from tocsin.domain.rehearsal.calendars import rehearse_calendar
 from tocsin.domain.resources.kinds import JOB
 from tocsin.domain.resources.references import Reference
+from tocsin.pacing import Pacer
 from tocsin.services.calendars.definitions import read_calendar_and_import
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
@@ -162,7 +163,9 @@ class CalendarService(DocumentService[_Store]):
                 require_depth(value, MAX_DEPTH, field[:100])
             calendar, imported = await self._offload(self._scope, read)
         else:
+            pacer = Pacer()
             calendar, imported = read()
+            await pacer.pause_if_due()
         weekend = calendar.open_days.weekend
         if self._checks_users and old is not None and not weekend <= old.open_days.weekend:
             for user in await self._store.find_users(self._scope.namespace, self.kind, name):

@@ -21,12 +21,13 @@ def nesting_depth(value: object, limit: int) -> int:
     level: list[Any] = [value]
     while depth <= limit:
         # Without a Python loop, because a body can have 85,000 members and this is on the node.
-        lists, dicts = (
-            list(compress(level, map(isinstance, level, repeat(kind)))) for kind in (list, dict)
-        )
-        if not lists and not dicts:
+        if not any(map(isinstance, level, repeat((list, dict)))):
             break
         depth += 1
-        members = chain(filter(None, lists), map(dict.values, dicts))
+        level = list(filter(None, level))
+        lists, dicts = (
+            compress(level, map(isinstance, level, repeat(kind))) for kind in (list, dict)
+        )
+        members = chain(lists, map(dict.values, dicts))
         level = list(chain.from_iterable(members))
     return depth

@@ -15,8 +15,9 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.zones import zone_names
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.stats.fire_counts import FireCounter
+from tocsin.pacing import Pacer, cooperatively
 from tocsin.services.common.scope import ScopedService
-from tocsin.services.stats.timeline_rows import SLICE, TimeAxis, TimelineRows, read_timeline_rows
+from tocsin.services.stats.timeline_rows import TimeAxis, TimelineRows, read_timeline_rows
 from tocsin.store.port import (
     ExecutionQuery,
     ExecutionStore,
@@ -216,14 +217,11 @@ async def _count_fires(
     if since >= until:
         return {}
     counter = FireCounter([since, *starts[1:], until])
-    for number, job in enumerate(jobs):
+    async for job in cooperatively(jobs):
         counter.add(job.spec.schedule)
-        if number % SLICE == 0:
-            await asyncio.sleep(0)
     totals = [0] * len(starts)
-    for counts in counter.counts():
+    async for counts in cooperatively(counter.counts()):
         totals = list(map(add, totals, counts))
-        await asyncio.sleep(0)
     return {start: total for start, total in zip(starts, totals, strict=True) if total}
 
 
@@ -232,14 +230,13 @@ async def _list_fires(
 ) -> Sequence[ListedFire]:
     """List each job's first fire time in each timeline interval, up to ``MAX_LISTED_FIRES``."""
     queue: list[tuple[Millis, int, Job]] = []
-    for number, job in enumerate(jobs):
+    async for number, job in cooperatively(enumerate(jobs)):
         fire_time = job.spec.schedule.next_after(since - 1)
         if fire_time is not None and fire_time < until:
             queue.append((fire_time, number, job))
-        if number % SLICE == 0:
-            await asyncio.sleep(0)
     heapify(queue)
     fires: list[ListedFire] = []
+    pacer = Pacer()
     while queue and len(fires) < MAX_LISTED_FIRES:
         fire_time, number, job = queue[0]
         fires.append(ListedFire(job=job, fire_time=fire_time))
@@ -249,6 +246,5 @@ async def _list_fires(
             heappop(queue)
         else:
             heapreplace(queue, (following, number, job))
-        if len(fires) % SLICE == 0:
-            await asyncio.sleep(0)
+        await pacer.pause_if_due()
     return fires

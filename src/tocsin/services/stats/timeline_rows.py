@@ -1,6 +1,5 @@
 """The rows of the timeline: one per job, with its past and upcoming runs."""
 
-import asyncio
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Protocol, TypeAlias
@@ -9,6 +8,7 @@ from tocsin.domain.executions.model import State, fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.stats.timeline_spans import Span, group_fires_into_spans, merge_spans
+from tocsin.pacing import cooperatively
 from tocsin.store.port import BucketCount, ExecutionStore, MaintenanceStore, ScheduledJobList
 
 INITIAL_STEP_LIMIT = 100
@@ -17,8 +17,6 @@ INITIAL_STEP_LIMIT = 100
 COUNT_BUDGET = 500_000
 """The total budget for counting further executions of frequent jobs."""
 
-SLICE = 100
-"""Schedules evaluated before yielding to the event loop: about 1 ms."""
 
 _OTHERS = (State.FAILED, State.SKIPPED, State.CANCELLED, State.CLAIMED, State.PENDING)
 """All states but success, which is derived by subtraction."""
@@ -94,7 +92,7 @@ async def read_timeline_rows(
     deleted = await store.find_deleted_successes(shown, axis.since)
     lanes = []
     with_timer = {job.id for job, fire_at in scheduled.jobs if fire_at is not None}
-    for job_id in shown:
+    async for job_id in cooperatively(shown):
         ahead = _future_spans(jobs[job_id], axis) if job_id in with_timer else ()
         lanes.append(
             TimelineRow(
@@ -104,7 +102,6 @@ async def read_timeline_rows(
                 successes_since=deleted.get(job_id),
             )
         )
-        await asyncio.sleep(0)
     return TimelineRows(
         axis=axis, items=lanes, total=len(found), left_out=scheduled.total - len(scheduled.jobs)
     )
@@ -114,15 +111,13 @@ async def _upcoming_job_ids(scheduled: ScheduledJobList, axis: TimeAxis) -> set[
     found: set[str] = set()
     if axis.future_start >= axis.until:
         return found
-    for number, (job, fire_at) in enumerate(scheduled.jobs):
+    async for job, fire_at in cooperatively(scheduled.jobs):
         if fire_at is None:
             break
         if fire_at < axis.until:
             following = job.spec.schedule.next_after(axis.future_start - 1)
             if following is not None and following < axis.until:
                 found.add(job.id)
-        if number % SLICE == 0:
-            await asyncio.sleep(0)
     return found
 
 

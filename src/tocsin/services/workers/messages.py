@@ -1,12 +1,16 @@
 """The messages between a node and its worker, which call each other's functions in turn."""
 
+import io
 import pickle
 import socket
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
+from typing_extensions import Buffer, override
+
 from tocsin.domain.schedule.zone_rules import ZoneRules
+from tocsin.pacing import give_way
 
 
 class Call(NamedTuple):
@@ -33,6 +37,20 @@ def is_own_error(error: Exception) -> bool:
     return type(error).__module__.startswith("tocsin.")
 
 
+class _PacedStream(socket.SocketIO):
+    """A socket that lets the node's transactions finish between the frames of a long message."""
+
+    @override
+    def readinto(self, buffer: Buffer, /) -> int | None:
+        give_way()
+        return super().readinto(buffer)
+
+    @override
+    def write(self, buffer: Buffer, /) -> int | None:
+        give_way()
+        return super().write(buffer)
+
+
 class Connection:
     """One end of a private socket pair. Its methods block.
 
@@ -41,8 +59,9 @@ class Connection:
     """
 
     def __init__(self, end: socket.socket) -> None:
-        with end:
-            self._reader, self._writer = end.makefile("rb"), end.makefile("wb")
+        self._socket = end
+        self._reader = io.BufferedReader(_PacedStream(end, "rb"))
+        self._writer = io.BufferedWriter(_PacedStream(end, "wb"))
 
     def send(self, message: Message) -> None:
         """Send a message; raises ``OSError`` if the other process has ended."""
@@ -62,3 +81,4 @@ class Connection:
         self._reader.close()
         with suppress(OSError):
             self._writer.close()
+        self._socket.close()

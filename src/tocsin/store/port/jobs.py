@@ -240,7 +240,7 @@ class JobStore(Protocol):
         """Return a page of jobs. One of large definitions ends early."""
 
     async def list_scheduled_jobs(self, query: JobQuery) -> ScheduledJobList:
-        """List matching jobs by next fire time, ignoring the query's sort and cursor.
+        """List the outlines of matching jobs by next fire time, ignoring sort and cursor.
 
         A list of large definitions ends early.
         """

@@ -24,6 +24,7 @@ from sqlalchemy.pool import NullPool
 
 from tocsin.domain.errors import InvalidInput, StoreError, StoreUnavailable
 from tocsin.domain.instant import Millis
+from tocsin.pacing import run_paced, with_priority
 from tocsin.store import migrations
 from tocsin.store.postgres.encoding import escape_missing_characters
 from tocsin.store.postgres.errors import is_conflict, is_read_only, translate_error
@@ -221,20 +222,26 @@ class PostgresDatabase:
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction; each ``kind`` of write but ``bulk`` has its own threads."""
         pool = "user" if kind == "bulk" else kind
-        return await self._run(pool, lambda: self._write_with_retries(work, kind == "urgent"))
+        done = self._run(pool, lambda: self._write_with_retries(work, kind == "urgent"))
+        return await (done if kind == "bulk" else with_priority(done))
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
-        return await self._run("read", lambda: self._run_transaction(BEGIN_READ, work))
+        return await run_paced(
+            self._pool("read"), lambda: self._run_transaction(BEGIN_READ, work), is_read=True
+        )
 
     async def time(self) -> Millis:
         """Read the server's clock in a single round trip, to keep the timing error small."""
         return await self._run("lease", lambda: self._run_on_connection(database_time))
 
     async def _run(self, name: str, work: Callable[[], T]) -> T:
+        return await asyncio.get_running_loop().run_in_executor(self._pool(name), work)
+
+    def _pool(self, name: str) -> ThreadPoolExecutor:
         if not self._threads:
             raise StoreUnavailable(f"the database {self.name} is not open")
-        return await asyncio.get_running_loop().run_in_executor(self._threads[name], work)
+        return self._threads[name]
 
     def _write_with_retries(self, work: Callable[[Connection], T], urgent: bool) -> T:
         was_read_only = False

@@ -7,7 +7,7 @@ from sqlalchemy import Connection
 
 from tocsin.domain.alerts.selectors import MAX_WAITING, Selectors
 from tocsin.domain.instant import Millis
-from tocsin.store.port.pauses import pause_for_store
+from tocsin.pacing import Pacer
 from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.alerts.signals import subjects_with_deferred_signals
 
@@ -49,8 +49,9 @@ class BackgroundMatcher:
         return [selectors for selectors in filters if selectors.has_backlog]
 
     async def _run(self) -> None:
+        pacer = Pacer()
         while busy := self._list_busy():
             for selectors in busy:
                 if selectors.match_backlog():
                     self._on_matched()
-                await pause_for_store()
+                await pacer.pause()

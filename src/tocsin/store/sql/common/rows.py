@@ -28,6 +28,7 @@ from tocsin.domain.jobs.codec import (
 )
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json
 from tocsin.domain.stats.counters import ExecutionCounters
+from tocsin.pacing import give_way
 from tocsin.store.port import IdempotentRequest, Node
 from tocsin.store.sql.common.tables import requests
 from tocsin.store.sql.executions.tables import executions
@@ -77,6 +78,7 @@ dump_json = json_text
 
 def load_json(text: str) -> Any:
     """Decode ``dump_json``'s output. Unlike orjson, msgspec keeps large integers exact."""
+    give_way()  # Every long read decodes JSON.
     try:
         return msgspec.json.decode(text)
     except (msgspec.DecodeError, ValueError):  # It rejects lone surrogates.

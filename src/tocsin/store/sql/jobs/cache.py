@@ -149,8 +149,8 @@ class JobCache:
         return found
 
     def keep_rows(self, rows: Sequence[Row]) -> dict[str, Job]:
-        """Like ``decode_rows``, and cache the jobs that are not too large."""
-        found = self.decode_rows(rows)
+        """Decode outlines, and cache those that are whole jobs."""
+        found = self.decode_rows(rows, outlines=True)
         large = {str(row[0]) for row in rows if row_size(row) > MAX_CACHED_SIZE}
         self.put(job for job_id, job in found.items() if job_id not in large)
         return found

@@ -3,6 +3,7 @@
 A definition can take 5 MB once decoded. An outline must never be stored, shown or executed.
 """
 
+from functools import lru_cache
 from typing import Any
 
 import msgspec
@@ -20,6 +21,8 @@ MAX_FIELD_SIZE = 4_096
 MAX_MEMBERS = 4
 """An object with so few keeps them, because ``auth`` needs its own to be decoded."""
 
+CACHED_OUTLINES = 500
+
 _SINCE = "{{ since }}"
 _FIELDS = msgspec.json.Decoder(dict[str, msgspec.Raw])
 
@@ -28,6 +31,26 @@ def parse_outline(definition: str) -> dict[str, Any]:
     """Parse a definition; a large one without metadata, and with its target's fields cut."""
     if decoded_size(definition) <= MAX_WHOLE_SIZE:
         return load_json(definition)  # type: ignore[no-any-return]
+    # Reading past a large body takes milliseconds, and one edit reads each relative several times.
+    cached = _cache_entry(len(definition), hash(definition))
+    if cached:
+        return load_json(cached[0])  # type: ignore[no-any-return]
+    outline = _cut_definition(definition)
+    if len(text := dump_json(outline)) <= MAX_WHOLE_SIZE:
+        cached.append(text)
+    return outline
+
+
+@lru_cache(maxsize=CACHED_OUTLINES)
+def _cache_entry(_length: int, _hash: int) -> list[str]:
+    """Return the list that holds the JSON of a definition's outline, once it is known.
+
+    The definition itself would be too large a key. Its hash has a random seed.
+    """
+    return []
+
+
+def _cut_definition(definition: str) -> dict[str, Any]:
     fields = _split(definition)
     (kind, address), *others = _split(fields.pop("target")).items() or [("", "")]
     target = {kind: load_json(address)} | {name: _parse_field(text) for name, text in others}
