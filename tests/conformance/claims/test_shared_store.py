@@ -7,7 +7,8 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, NOW, at, job, node
 from tests.support.drive import add, claim, join
 from tocsin.domain.dependencies.model import Parent
-from tocsin.store.sql.claims.due_work import MAX_SHARED_CHILDREN
+from tocsin.store.port import newest_work_quota
+from tocsin.store.sql.claims.candidates import MAX_SHARED_CHILDREN
 
 
 async def test_a_poll_finds_other_nodes(store):
@@ -39,3 +40,16 @@ async def test_many_children_take_several_claims_without_a_pause(store, is_share
         completed += claimed.completed
         assert (claimed.more, claimed.exact_at == NOW + 1) == (bool(left), bool(left))
     assert sorted(completed) == sorted(child.id for child in children)
+
+
+async def test_the_newest_children_leave_most_of_a_short_claim_to_the_oldest(store):
+    await join(store)
+    await add(store, job("parent", at(NOW + HOUR)))
+    after, limit = (Parent(name="parent"),), 4 * MAX_SHARED_CHILDREN
+    times = range(NOW - limit, NOW + 1)
+    children = [job(f"child-{time}", at(time), after=after) for time in times]
+    await add_due(store, *children)
+    claimed = await claim(store, is_shared=True, exact_limit=limit)
+    newest = newest_work_quota(MAX_SHARED_CHILDREN)
+    expected = children[: MAX_SHARED_CHILDREN - newest] + children[-newest:]
+    assert set(claimed.completed) == {child.id for child in expected}

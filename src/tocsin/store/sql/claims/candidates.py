@@ -22,6 +22,9 @@ EXTRA_CANDIDATES = 100
 MAX_SCOPE_ROWS = 200_000
 """Rows of one kind that a scope may span, so that a claim ends well within the lease."""
 
+MAX_SHARED_CHILDREN = 40
+"""Timers of children per claim, beside other namespaces. Each costs as much as five plain ones."""
+
 AnyRow = TypeVar("AnyRow", bound=Sequence[Any])
 
 Candidate: TypeAlias = tuple[Millis, str, bool, Any]
@@ -135,7 +138,7 @@ def order_candidates(
     candidates: list[Candidate], request: ClaimRequest, jobs: Mapping[str, Job]
 ) -> list[Candidate]:
     """Sort by due time, but with some of the newest in front, and yielding namespaces last."""
-    ordered = _prioritize_newest(sorted(candidates, key=_sort_key), request)
+    ordered = _prioritize_newest(sorted(candidates, key=_sort_key), request, jobs)
     if yielding := request.yielding:
         # Work that this claim locks and leaves would be missed by a concurrent one with a scope.
         behind = {job.id for job in jobs.values() if job.namespace in yielding}
@@ -143,7 +146,9 @@ def order_candidates(
     return ordered
 
 
-def _prioritize_newest(candidates: list[Candidate], request: ClaimRequest) -> list[Candidate]:
+def _prioritize_newest(
+    candidates: list[Candidate], request: ClaimRequest, jobs: Mapping[str, Job]
+) -> list[Candidate]:
     """If more work is due than the node can take, move some of the newest to the front."""
     exact_ones = sum(map(_exact, candidates))
     counts = {True: exact_ones, False: len(candidates) - exact_ones}
@@ -156,13 +161,23 @@ def _prioritize_newest(candidates: list[Candidate], request: ClaimRequest) -> li
         return candidates
     first: list[Candidate] = []
     others: list[Candidate] = []
+    children = newest_work_quota(MAX_SHARED_CHILDREN)
     for candidate in reversed(candidates):
-        if quota.get(candidate[2], 0) > 0:
+        has_room = quota.get(candidate[2], 0) > 0
+        if has_room and _is_limited_child(candidate, request, jobs):
+            has_room, children = children > 0, children - 1
+        if has_room:
             quota[candidate[2]] -= 1
             first.append(candidate)
         else:
             others.append(candidate)
     return first + others[::-1]
+
+
+def _is_limited_child(candidate: Candidate, request: ClaimRequest, jobs: Mapping[str, Job]) -> bool:
+    """Return whether a candidate is a timer that counts towards ``MAX_SHARED_CHILDREN``."""
+    _, key, exact, _ = candidate
+    return request.is_shared and exact and key in jobs and bool(jobs[key].spec.after)
 
 
 def is_queued(row: object) -> bool:

@@ -24,6 +24,7 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy, Overlap
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner
 from tocsin.store.sql.claims.candidates import (
+    MAX_SHARED_CHILDREN,
     Candidate,
     DueWork,
     find_overdue,
@@ -63,9 +64,6 @@ ROOM_RETRY_DELAY: Millis = 100
 
 MAX_EXAMINED_FIRES = 10_000
 """A soft limit on fire times per claim, so that it ends well within the lease."""
-
-MAX_SHARED_CHILDREN = 40
-"""Timers of children per claim, beside other namespaces. Each costs as much as five plain ones."""
 
 
 class ClaimTransaction:
