@@ -16,6 +16,7 @@ import heapq
 import random
 from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any, TypeVar
+from unittest.mock import patch
 
 T = TypeVar("T")
 
@@ -237,13 +238,15 @@ class VirtualLoop(asyncio.BaseEventLoop):
         """Run ``main`` to its end, then end whatever is left, and close.
 
         The garbage collector rests meanwhile: it would close forgotten coroutines, and so run
-        parts of the program, at moments that no seed decides.
+        parts of the program, at moments that no seed decides. For the same reason, work takes no
+        time by the clock of ``pacing``.
         """
         collected = gc.isenabled()
         gc.disable()
         try:
             try:
-                return self.run_until_complete(main)
+                with patch("tocsin.pacing.perf_counter", lambda: 0.0):
+                    return self.run_until_complete(main)
             finally:
                 self._clean(processes())
                 self.close()

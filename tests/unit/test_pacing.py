@@ -2,11 +2,13 @@
 
 import asyncio
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from types import SimpleNamespace
 
 import pytest
 
+from tests.support.virtual_loop import in_virtual_time
 from tocsin import pacing
 
 
@@ -109,3 +111,29 @@ async def test_a_write_never_rests(clock, transaction, thread):
     await pacing.run_paced(thread, lambda: None, is_read=True)
     await asyncio.get_running_loop().run_in_executor(thread, decode, clock, 0.1)
     assert clock.sleeps == []
+
+
+@in_virtual_time
+async def test_the_speed_of_the_machine_does_not_affect_a_simulation():
+    loop = asyncio.get_running_loop()
+    transaction = asyncio.create_task(pacing.with_priority(asyncio.sleep(60)))
+    await asyncio.sleep(0)
+    before = loop.time(), loop.steps
+    async for _ in pacing.cooperatively(range(3)):
+        time.sleep(2 * pacing.SLICE_SECONDS)  # a slow item
+    assert (loop.time(), loop.steps) == before
+    await transaction
+
+
+async def test_cancelled_work_is_no_longer_given_way_to(clock, thread):
+    ended = threading.Event()
+    works = [pacing.run_paced(thread, ended.wait, is_read=True) for _ in range(2)]
+    works.append(pacing.with_priority(asyncio.Event().wait()))
+    tasks = list(map(asyncio.create_task, works))
+    await asyncio.sleep(0)
+    for task in tasks:
+        task.cancel()
+    await asyncio.wait(tasks)
+    ended.set()
+    thread.shutdown()
+    assert (pacing._awaited, pacing._queued_reads) == (set(), set())
