@@ -83,6 +83,33 @@ async def test_children_that_change_before_a_success_reaches_them(site):
     assert await site.outcomes(paused) == [("skipped", "paused")]
 
 
+@pytest.mark.parametrize("change", ["rename parent", "pause parent", "rename child"])
+async def test_a_change_between_pages_costs_no_child_its_run(site, change):
+    api = site.api
+    names = await create_family(site, 7, None)
+    periods = await succeed(site, 2)
+    await api.store.check_dependencies(now=api.clock.now)
+    if change == "pause parent":
+        await api.ask("POST", f"{JOBS}/load/pause")
+    elif change == "rename parent":
+        await site.patch("load", name="renamed")
+    else:
+        await site.patch(names[-1], name="renamed")
+        names[-1] = "renamed"
+    await start_all(site)
+    assert sorted(site.started) == [(name, time) for name in names for time in periods]
+
+
+async def test_the_mark_of_a_deleted_family_is_removed(site):
+    api = site.api
+    names = await create_family(site, 5, None)
+    await succeed(site, 2)
+    await api.store.check_dependencies(now=api.clock.now)
+    for name in (*names, "load"):
+        await api.ask("DELETE", f"{JOBS}/{name}", status=204)
+    assert await start_all(site) == []
+
+
 @ON_SQLITE
 async def test_a_schedule_that_the_parent_gains_meanwhile_costs_no_child_its_run(site):
     names = await create_family(site, 5, None)
