@@ -10,7 +10,7 @@ from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.executions.retention import Retention
-from tocsin.domain.jobs.model import DeliveryMode
+from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Overlap
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.state import PeriodState
 from tocsin.domain.targets.http import HttpTarget
@@ -78,7 +78,11 @@ async def test_an_uncertain_period_becomes_unknown_when_its_call_expires(store, 
 @pytest.mark.parametrize(
     ("end", "state"), [(build.succeed, PeriodState.DONE), (time_out, PeriodState.UNCERTAIN)]
 )
-async def test_a_window_is_kept_as_long_as_a_failure_inside_it(store, fields, end, state):
+async def test_a_window_is_kept_as_long_as_a_failure_inside_it(
+    store, monkeypatch, fields, end, state
+):
+    # As in format 4, where the windows of such a job could overlap.
+    monkeypatch.setattr(JobSpec, "applied_overlap", Overlap.ALLOW)
     pay = await add_hourly(store, target=WINDOWED, **fields)
     slow = await claim_one(store, NOW)
     await run_hours(store, end, first=NOW + HOUR)

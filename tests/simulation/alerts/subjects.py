@@ -7,6 +7,7 @@ as during its grace or below a failure threshold.
 from math import inf
 
 from tests.simulation.alerts.clock import DAY, HOUR, MINUTE, from_rfc3339, now
+from tests.simulation.overlap import overlap_policy
 
 RESCUE = 75
 """Seconds until the claims of a killed node run elsewhere: two leases and a heartbeat."""
@@ -108,7 +109,7 @@ class Job(Subject):
         return self.due(threshold, self.expected_since) + self._allowance(threshold)
 
     def _allowance(self, threshold):
-        match self.definition["overlap"]:
+        match overlap_policy(self.definition):
             case "allow":
                 return self.longest_execution
             case "replace" if self.period:

@@ -10,6 +10,7 @@ from math import ceil, floor, inf
 from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.jobs.days import keeps_due_runs, runs_on_day_of
 from tests.simulation.jobs.history import INSTANT, instant, revision, seconds
+from tests.simulation.overlap import overlap_policy
 
 NO_RESPONSE = {"timeout", "connection", "protocol", "cancelled", "lost", "runner_lost"}
 
@@ -190,7 +191,7 @@ def _check_limits(history, job, run, call, require):
     if history.was_disturbed(at, at):
         return
     definitions = job.definition.during(at - history.claim_horizon, at)
-    if all(one["overlap"] != "allow" for one in definitions):
+    if all(overlap_policy(one) != "allow" for one in definitions):
         others = [one for one in _running(job, at) if one is not run]
         require("overlap", not others, at, job, run, "beside", *others)
     name = definitions[-1].get("pool")
@@ -230,7 +231,7 @@ def _check_limits(history, job, run, call, require):
         seconds(one.get("expire_after"), inf) for one in history.pools[name].during(run.due, at)
     ]
     unchanged = all(
-        one.get("pool") == name and one["overlap"] == "allow"
+        one.get("pool") == name and overlap_policy(one) == "allow"
         for one in job.definition.during(run.due, at)
     )
     if (

@@ -5,6 +5,7 @@ from math import inf
 
 from tests.simulation.alerts.clock import MINUTE
 from tests.simulation.jobs.history import INSTANT, RESCUE, Run, instant, seconds
+from tests.simulation.overlap import overlap_policy
 
 SWEEP = 33
 """The interval between two checks of the deadlines, and polling."""
@@ -88,7 +89,7 @@ class _Limits:
         self.longest_call = max(seconds(rule.get("longest_run"), inf) for rule in rules)
         longest = (seconds(rule.get("longest_run"), 0) for rule in rules)
         self.run_time = max(*map(_run_time, definitions), *longest)
-        self.may_queue = any(one["overlap"] != "allow" for one in definitions)
+        self.may_queue = any(overlap_policy(one) != "allow" for one in definitions)
 
 
 def _run_time(definition):

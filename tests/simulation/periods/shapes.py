@@ -278,8 +278,7 @@ class Windows(Shape):
     )
 
     async def create(self, namespace):
-        # With `allow`, the user accepts that concurrent windows overlap.
-        window = {"query": "?since={{ since }}", "overlap": "queue", **ONCE}
+        window = {"query": "?since={{ since }}", **ONCE}
         await namespace.add_job("sync", **self._root(), **window)
         await namespace.add_job("report", after=["sync"], wait=WAIT, **ONCE)
         await namespace.add_job("export", after=["sync"], wait=WAIT, **window)

@@ -46,6 +46,16 @@ async def test_the_window_of_an_unscheduled_child_does_its_earlier_periods(site)
 
 
 @story
+async def test_runs_that_a_parent_releases_together_do_not_overlap(site):
+    await site.add_job("load", NIGHTLY, query=WINDOW)
+    await site.add_job("sync", after=["load"], wait="3d", query=WINDOW)
+    site.failures["load"] = 1
+    await site.visit(*NIGHTS[:2])
+    _assert_no_time_is_loaded_twice(site, "sync")
+    assert _windows(site, "sync")[-1][1] == NIGHTS[1]
+
+
+@story
 async def test_the_window_of_a_child_does_its_failed_trigger(site):
     await site.add_job("load", NIGHTLY)
     await site.add_job("sync", after=["load"], query=WINDOW)

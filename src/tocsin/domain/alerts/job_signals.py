@@ -140,7 +140,9 @@ def overrun_signal(
     if longest is None and timeout is not None:
         # Only a target that its timeout cannot interrupt gets this far.
         timed_out = began + timeout + MINUTE
-        may_outlast = spec.overlap in {Overlap.SKIP, Overlap.QUEUE} and spec.target.time_limit
+        may_outlast = (
+            spec.applied_overlap in {Overlap.SKIP, Overlap.QUEUE} and spec.target.time_limit
+        )
         limit = timed_out if may_outlast else min(limit, timed_out)
     if now <= limit:
         return None

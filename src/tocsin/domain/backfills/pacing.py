@@ -160,7 +160,7 @@ def is_held(backfill: Backfill, job: Job) -> bool:
 
 def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | None:
     spec = around.job.spec
-    exclusive = spec.overlap is not Overlap.ALLOW
+    exclusive = spec.applied_overlap is not Overlap.ALLOW
     if any(
         exclusive or one.trigger is TriggerKind.BACKFILL or one.logical_time == period
         for one in around.unfinished

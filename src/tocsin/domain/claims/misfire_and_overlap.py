@@ -160,7 +160,7 @@ def may_skip_fires(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis) -> 
 
     Only then does the caller need to load the fire times that already have executions.
     """
-    if spec.overlap is not _ALLOW:
+    if spec.applied_overlap is not _ALLOW:
         return now - fire_at >= SECOND  # No two fire times are closer.
     grace = spec.misfire.grace
     return now - due > (MIN_GRACE if grace is None else grace)
@@ -185,7 +185,7 @@ def _plan_single_fire(
     spec, due = job.spec, timer.due_at
     if due > window.until or live.planned:
         return None
-    if spec.overlap is not _ALLOW and (live.running or live.queued):
+    if (live.running or live.queued) and spec.applied_overlap is not _ALLOW:
         return None
     grace = spec.misfire.grace
     if window.now - due > max(0, MIN_GRACE if grace is None else grace):

@@ -26,6 +26,6 @@ def trigger_limit(spec: JobSpec) -> int:
 def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     """Decide the start of a trigger or a webhook delivery."""
     waiting = live.running - 1 if spec.target.overlaps_per_worker else live.queued
-    if spec.overlap is Overlap.QUEUE and waiting >= trigger_limit(spec):
+    if spec.applied_overlap is Overlap.QUEUE and waiting >= trigger_limit(spec):
         return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
     return apply_overlap_policy(spec.execution_overlap, live, scheduled=False)

@@ -119,9 +119,19 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
         )
 
     @property
+    def applied_overlap(self) -> Overlap:
+        """The overlap policy in effect.
+
+        Concurrent runs have nested windows. So they queue if they may be released together by
+        their parents, or must repeat nothing.
+        """
+        is_serial = self.overlap is _ALLOW and (self.after or self.delivery is _AT_MOST_ONCE)
+        return Overlap.QUEUE if is_serial and self.target.uses_since else self.overlap
+
+    @property
     def execution_overlap(self) -> Overlap:
         """The overlap policy for whole executions, which leaves out one that applies per worker."""
-        return _ALLOW if self.target.overlaps_per_worker else self.overlap
+        return _ALLOW if self.target.overlaps_per_worker else self.applied_overlap
 
     @property
     def lane(self) -> int:

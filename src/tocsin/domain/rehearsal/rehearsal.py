@@ -120,7 +120,9 @@ def rehearse(
             found += clock_change_findings(names, after, since, until, by_change=before != after)
             for job in jobs:
                 if took and (last := took.get(job.name)):
-                    found += overlap_findings(job.name, last, job.spec.overlap, before, after)
+                    found += overlap_findings(
+                        job.name, last, job.spec.applied_overlap, before, after
+                    )
     for host, jobs_before, jobs_after in _jobs_by_affected_host(changes, other_jobs):
         found += _burst_findings(
             host, jobs_before, jobs_after, since=since, until=until, threshold=crowd

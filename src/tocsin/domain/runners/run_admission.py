@@ -33,7 +33,7 @@ def overlap_per_runner(run: DeferredRun) -> Overlap:
     """Return the overlap policy that applies on each runner instead of to the execution."""
     if run.job is None or not command_runs.is_for_all_runners(run):
         return Overlap.ALLOW
-    return run.job.spec.overlap
+    return run.job.spec.applied_overlap
 
 
 def answer_request(
@@ -127,7 +127,11 @@ def _is_superseded(run: DeferredRun, now: Millis) -> bool:
     if job is None or execution.trigger is not TriggerKind.SCHEDULE:
         return False
     spec, schedule = job.spec, job.spec.schedule
-    if spec.misfire.policy is MisfirePolicy.ALL or spec.overlap is Overlap.QUEUE or spec.pool:
+    if (
+        spec.misfire.policy is MisfirePolicy.ALL
+        or spec.applied_overlap is Overlap.QUEUE
+        or spec.pool
+    ):
         return False
     if spec.execution_overlap is not Overlap.ALLOW:
         return False  # The newer fire times have been skipped in favour of this run.

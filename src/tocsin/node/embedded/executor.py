@@ -107,7 +107,7 @@ class FunctionExecutor(Executor):
 
     async def _run_function(self, claim: Claim, earlier: list[asyncio.Task[Outcome]]) -> Outcome:
         execution, target = claim.execution, self._function_target(claim)
-        if claim.job.spec.overlap is not Overlap.ALLOW:
+        if claim.job.spec.applied_overlap is not Overlap.ALLOW:
             self._waiting.add(execution.id)
             try:
                 if earlier:

@@ -169,7 +169,7 @@ def _timer_due(timer: Row[Any] | None, job: Job | None) -> Millis | None:
 
 def _find_queue_progress(conn: Connection, job: Job | None) -> Millis:
     """Return ``Allowance.queue_moved_at``."""
-    if job is None or job.spec.overlap is Overlap.ALLOW:
+    if job is None or job.spec.applied_overlap is Overlap.ALLOW:
         return 0
     if (oldest := conn.scalar(_OLDEST_UNFINISHED, {"of": job.id})) is None:
         return 0

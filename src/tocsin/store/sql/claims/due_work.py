@@ -238,7 +238,7 @@ class ClaimTransaction:
         exclusive, replacing = [], []
         for _, timer in timers:
             job = self._jobs.get(timer[0])
-            if job is not None and job.spec.overlap is not _ALLOW:
+            if job is not None and job.spec.applied_overlap is not _ALLOW:
                 exclusive.append(job.id)
                 if job.spec.execution_overlap is Overlap.REPLACE:
                     replacing.append(job.id)
@@ -364,7 +364,7 @@ class ClaimTransaction:
             self._examined += row.skipped_count or 1
             capacity -= row.state is _CLAIMED
         self._left[exact] = capacity
-        if job.spec.overlap is _QUEUE:
+        if exact and job.spec.applied_overlap is _QUEUE:
             self._planned_queues.add(job_id)
         self._planned.append((plan, job, timer, until))
         return True
