@@ -170,7 +170,9 @@ def _shared_api(context):
     if not _apps:
         names = [field.name for field in fields(context.services)]
         services = SimpleNamespace(**{name: _OfRunningNode("services", name) for name in names})
-        others = {name: _OfRunningNode(name) for name in ("ingest_ping", "metrics", "namespaces")}
+        others = {
+            name: _OfRunningNode(name) for name in ("ingest_ping", "metrics", "namespaces", "now")
+        }
         _apps.append(create_api(replace(context, services=services, **others)))
     return _apps[0]
 
