@@ -22,6 +22,9 @@ from tocsin.store.port import OVERDUE_AFTER, ClaimResult
 INTERVAL = 0.05
 """Seconds between two checks."""
 
+SOLE_NAMESPACE_INTERVAL = 0.5
+"""The same if no namespace can delay another, so that only saturation is of interest."""
+
 SAMPLE_SIZE = 100
 
 SAMPLE_LIFETIME = 1.0
@@ -82,6 +85,7 @@ class Backlog:
         self._saturated_for = 0.0
         """Milliseconds in which the node was the bottleneck, minus those in which it was not."""
         self._lag: Millis = 0
+        self.is_shared = True
         self.behind: frozenset[str] = frozenset()
         """The namespaces that cause a backlog, whether the node or a target is the bottleneck."""
         self.lanes_of: dict[str, set[int]] = {}
@@ -123,7 +127,8 @@ class Backlog:
         """Start to check, because work waits."""
         if self._timer is None:
             self._checked_at = self._clock.monotonic()
-            self._timer = asyncio.get_running_loop().call_later(INTERVAL, self._check)
+            interval = INTERVAL if self.is_shared else SOLE_NAMESPACE_INTERVAL
+            self._timer = asyncio.get_running_loop().call_later(interval, self._check)
 
     def _check(self) -> None:
         self._timer = None

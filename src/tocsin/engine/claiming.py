@@ -84,7 +84,7 @@ class Claimer:
     def note_neighbours(self, pending: PendingWork) -> None:
         """Take in who else uses the store."""
         self.is_alone = not pending.has_several_nodes
-        self.is_shared = pending.has_several_namespaces
+        self.is_shared = self.dispatcher.backlog.is_shared = pending.has_several_namespaces
 
     async def claim(
         self,

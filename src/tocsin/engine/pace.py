@@ -23,6 +23,7 @@ class Pace:
         self._second = 0
         self._counts = [0, 0, 0]
         """The runs claimed in the last two whole seconds, and in the present one."""
+        self._dispatch_step: Millis = 1
 
     def count(self, runs: int) -> None:
         """Add runs that the node has claimed."""
@@ -38,9 +39,8 @@ class Pace:
     @property
     def dispatch_step(self) -> Millis:
         """The least time between two wakeups that start calls."""
-        load = self.load
-        least = 2 if load > 1.5 * QUIET else 1
-        return min(MAX_STEP, max(least, 1 + load // (3 * QUIET)))
+        self._advance()
+        return self._dispatch_step
 
     @property
     def store_step(self) -> Millis:
@@ -49,6 +49,11 @@ class Pace:
 
     def _advance(self) -> None:
         second = int(self._monotonic())
-        if passed := min(second - self._second, len(self._counts)):
-            self._counts = [*self._counts[passed:], *[0] * passed]
-            self._second = second
+        if second == self._second:
+            return
+        passed = min(second - self._second, len(self._counts))
+        self._counts = [*self._counts[passed:], *[0] * passed]
+        self._second = second
+        load = min(self._counts[:2])
+        least = 2 if load > 1.5 * QUIET else 1
+        self._dispatch_step = min(MAX_STEP, max(least, 1 + load // (3 * QUIET)))

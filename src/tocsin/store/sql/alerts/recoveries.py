@@ -90,7 +90,8 @@ def counts_for_job(tx: Transaction, success: Execution) -> bool:
 
 def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequence[Execution]:
     """Leave out the custom successes of scheduled jobs whose usual work has gone wrong."""
-    custom = {run.job_id for run in results if run.is_custom and run.state is State.SUCCEEDED}
+    unusual = [run for run in results if run.input is not None or run.context is not None]
+    custom = {run.job_id for run in unusual if run.is_custom and run.state is State.SUCCEEDED}
     if not custom:
         return results
     conn, jobs = tx.conn, load_outlines(tx.conn, tx.cache, custom)

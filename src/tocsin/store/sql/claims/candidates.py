@@ -191,13 +191,17 @@ def find_overdue(
     """Return ``ClaimResult.overdue``."""
     until = now - OVERDUE_AFTER * (1 if more else 2)
     overdue = [
-        (candidate[0], job)
-        for candidate in candidates
-        if candidate[0] <= until
-        and not is_queued(candidate[3])
-        and (job := jobs.get(_job_id(candidate))) is not None
+        (due, job)
+        for due, key, _, row in candidates
+        if due <= until
+        # The key of a timer is the id of its job.
+        and (job := jobs.get(key) or _find_unqueued_job(row, jobs))
     ]
     return sorted(overdue, key=_due)
+
+
+def _find_unqueued_job(row: object, jobs: Mapping[str, Job]) -> Job | None:
+    return jobs.get(row.job_id) if isinstance(row, Execution) and not row.queued else None
 
 
 def _job_id(candidate: Candidate) -> str:

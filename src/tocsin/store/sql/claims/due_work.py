@@ -236,8 +236,8 @@ class ClaimTransaction:
         self, timers: Sequence[tuple[bool, DueTimer]]
     ) -> dict[str, LiveCounts]:
         exclusive, replacing = [], []
-        for _, timer in timers:
-            job = self._jobs.get(timer[0])
+        for exact, timer in timers:
+            job = self._jobs.get(timer[0]) if exact else None  # Any other job allows overlap.
             if job is not None and job.spec.applied_overlap is not _ALLOW:
                 exclusive.append(job.id)
                 if job.spec.execution_overlap is Overlap.REPLACE:
