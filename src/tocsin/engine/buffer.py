@@ -113,6 +113,10 @@ class ClaimBuffer:
         """Return the buffered claim of an execution, if there is one."""
         return self._by_id.get(execution_id)
 
+    def find(self, execution_ids: Iterable[str]) -> Iterator[BufferedClaim]:
+        """Yield the claims of those executions that are buffered when their turn comes."""
+        return filter(None, map(self._by_id.get, execution_ids))
+
     def all(self) -> Iterable[BufferedClaim]:
         """Return all claims."""
         return self._by_id.values()

@@ -248,7 +248,7 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
         run_anyway = 0
     skipped = {fire.fire_time for fire in missed[: len(missed) - run_anyway]}
 
-    replaces = False
+    overlap, replaces = job.spec.execution_overlap, False
     running, queued, claimed = live.running, live.queued, 0
     runs = {fire.fire_time for fire in seen} - skipped - {job.skipped_fire_at}
     last_run = max(runs, default=0)
@@ -266,13 +266,11 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
         if job.spec.after:
             rows.add_waiting_run(fire)
             continue
-        admission = apply_overlap_policy(
-            job.spec.execution_overlap, replace(live, running=running, queued=queued)
-        )
+        admission = apply_overlap_policy(overlap, replace(live, running=running, queued=queued))
         if admission.state is State.SKIPPED and admission.reason is not None:
             rows.add_skip(fire, admission.reason)
             continue
-        if job.spec.execution_overlap is Overlap.REPLACE and fire.fire_time != last_run:
+        if overlap is Overlap.REPLACE and fire.fire_time != last_run:
             rows.add_skip(fire, Reason.REPLACED)
             continue
         replaces = replaces or admission.replaces

@@ -90,7 +90,10 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
             fields = self.kind.cron_fields()
         except ValueError:
             return False
-        return any(len(one.second.values) * len(one.minute.values) >= 60 for one in fields)
+        for one in fields:  # noqa: SIM110  # called for each fire; `any` is slower
+            if len(one.second.values) * len(one.minute.values) >= 60:
+                return True
+        return False
 
     @property
     def at(self) -> Millis | None:

@@ -105,11 +105,11 @@ def count_outcomes(executions: Iterable[Execution]) -> ExecutionCounters:
 
 def lateness(execution: Execution) -> Millis | None:
     """Return how long after its due time the first request was sent; ``None`` if none was."""
-    first = execution.first_started_attempt
-    if first is None:
-        return None
-    late = first.started_at + first.send_delay_ms - execution.due
-    return late if late > 0 else 0  # noqa: FURB136  # ``max`` takes three times as long
+    for attempt in execution.attempts:
+        if attempt.started:
+            late = attempt.started_at + attempt.send_delay_ms - execution.due
+            return late if late > 0 else 0  # noqa: FURB136  # ``max`` takes three times as long
+    return None
 
 
 def floor_to_minute(instant: Millis) -> Millis:
