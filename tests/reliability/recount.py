@@ -31,12 +31,17 @@ class Recount:
     def __init__(self) -> None:
         self.rows: dict[str, dict[Any, dict[str, Any]]] = defaultdict(dict)
         self.deleted_at: dict[str, int] = {}
+        self._first_failures: dict[str, int] = {}
+        """By incident. A failure at the instant of a recovery reopens it, with a new `since`."""
 
     def copy(self, conn: Connection) -> None:
         for table, key in _KEYS.items():
             for found in conn.exec_driver_sql(f"SELECT * FROM {table}").mappings():
                 row = {k: str(v) if k.endswith("id") else v for k, v in found.items()}
                 self.rows[table][tuple(row[name] for name in key)] = row
+        for (key, _), row in self.rows["incident_subjects"].items():
+            since = json.loads(row["data"])["since"]
+            self._first_failures[key] = min(since, self._first_failures.get(key, since))
 
     def subjects(self) -> dict[str, dict[str, Any]]:
         """Namespace, tags and row name of each job and monitor."""
@@ -92,7 +97,9 @@ class Recount:
         recovered = [
             max(member["recovered_at"] for key, member in members if key == one["id"])
             - min(
-                one["opened_at"], *(member["since"] for key, member in members if key == one["id"])
+                one["opened_at"],
+                *(member["since"] for key, member in members if key == one["id"]),
+                self._first_failures[one["id"]] if one.get("relapse_offset") else now,
             )
             for one in incidents
             if one.get("closing") == "recovered"

@@ -23,6 +23,7 @@ from tocsin.domain.instant import SECOND
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
+from tocsin.pacing import Pacer
 from tocsin.store.sql.alerts import background_matching, policies
 from tocsin.store.sql.alerts import store as alert_store
 from tocsin.store.sql.alerts.incidents import REVIEW_RETRY
@@ -208,7 +209,7 @@ async def test_after_an_edit_many_subjects_are_matched_in_one_turn(desk, monkeyp
     after = (await desk.store.refresh_policies())["default"]
     assert not any(after.selectors.try_match(subject, 0)[0] for subject in subjects)
     pause = AsyncMock()
-    monkeypatch.setattr(background_matching, "pause_for_store", pause)
+    monkeypatch.setattr(Pacer, "pause", pause)
     await match_in_background(desk)
     assert pause.await_count == 1
 
@@ -268,13 +269,13 @@ async def test_edits_that_outpace_the_matching_postpone_no_alert(desk, monkeypat
     edits = list("uvwxyz")
     seen = []
 
-    async def edit() -> None:
+    async def edit(_pacer) -> None:
         if edits:
             await add_patterns(desk, edits.pop())
             await desk.store.process_alerts(now=desk.clock.now())
             seen[:] = [view.state.severity for view in await desk.incidents()]
 
-    monkeypatch.setattr(background_matching, "pause_for_store", edit)
+    monkeypatch.setattr(Pacer, "pause", edit)
     await match_in_background(desk)
     assert seen == ["info"]
 

@@ -68,7 +68,7 @@ _ALL = NEXT_ALARM.add_columns(
     HAS_UNFINISHED_WORK.label("marks"),
     select(func.count()).select_from(nodes).scalar_subquery().label("nodes"),
     *(
-        select(pick(table.c.namespace)).scalar_subquery()
+        select(pick(table.c.namespace)).where(text("namespace >= ''")).scalar_subquery()
         for table in (jobs, monitors)
         for pick in (func.min, func.max)
     ),
