@@ -27,6 +27,8 @@ from tocsin.domain.executions.after_attempt import cancellation_reason, rescue_e
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.state import PeriodState
 from tocsin.store.port import (
     Claim,
     ClaimResult,
@@ -213,6 +215,14 @@ class Spy:
     def __call__(self, job: Job, timer: Timer, live: LiveCounts, window: ClaimWindow) -> FirePlan:
         self.asked.append((job, timer, live, window))
         return plan_fires(job, timer, live, window)
+
+
+async def period_states(
+    store: Store, of: Job, keys: Sequence[PeriodKey], now: Millis
+) -> list[PeriodState]:
+    """Return the states of a job's periods, in the order of the keys."""
+    periods = await store.read_periods(lambda reader: reader.load_periods(of, keys), now=now)
+    return [periods[key].state for key in keys]
 
 
 def ids(claims: Sequence[Claim | Execution]) -> set[str]:

@@ -2,7 +2,17 @@
 
 from tests.support import build
 from tests.support.build import MINUTE, NOW, execution, job, triggered
-from tests.support.drive import add, by_overlap, claim_all, claim_one, join, record, stored, trigger
+from tests.support.drive import (
+    add,
+    by_overlap,
+    claim_all,
+    claim_one,
+    join,
+    period_states,
+    record,
+    stored,
+    trigger,
+)
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.periods.identity import PeriodKey
@@ -27,14 +37,10 @@ async def run_four_times(store):
     return load
 
 
-async def read_states(store, of, keys, now=LATER):
-    periods = await store.read_periods(lambda reader: reader.load_periods(of, keys), now=now)
-    return [periods[key].state for key in keys]
-
-
 async def test_the_state_of_a_period_follows_from_its_runs(store):
     load = await run_four_times(store)
-    assert await read_states(store, load, [PeriodKey(time) for time in (NOW - MINUTE, *TIMES)]) == [
+    keys = [PeriodKey(time) for time in (NOW - MINUTE, *TIMES)]
+    assert await period_states(store, load, keys, LATER) == [
         PeriodState.DROPPED,
         PeriodState.DONE,
         PeriodState.OPEN,
@@ -94,4 +100,4 @@ async def test_a_named_period_supersedes_its_unplanned_run(store):
     assert [claim.execution.id for claim in await claim_all(store, NOW + 1)] == [named.id]
     scheduled = await stored(store, execution(load))
     assert (scheduled.state, scheduled.reason) == (State.SKIPPED, Reason.SUPERSEDED)
-    assert await read_states(store, load, [period.key], NOW + 1) == [PeriodState.IN_PROGRESS]
+    assert await period_states(store, load, [period.key], NOW + 1) == [PeriodState.IN_PROGRESS]

@@ -2,14 +2,23 @@
 
 import pytest
 
-from tests.conformance.periods.test_reader import ONCE, read_states
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every, job, triggered
-from tests.support.drive import add, change, claim_all, claim_one, executions, record, trigger
+from tests.support.drive import (
+    add,
+    change,
+    claim_all,
+    claim_one,
+    executions,
+    period_states,
+    record,
+    trigger,
+)
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.executions.retention import Retention
+from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Overlap
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.state import PeriodState
@@ -18,7 +27,7 @@ from tocsin.store.port import NewJob
 from tocsin.store.sql.periods import runs
 
 WINDOWED = HttpTarget(url="https://example.com/pay?since={{ since }}")
-SINGLE_CALL = {"retry": ONCE, "delivery": DeliveryMode.AT_MOST_ONCE}
+SINGLE_CALL = {"retry": RetryPolicy(max_attempts=1), "delivery": DeliveryMode.AT_MOST_ONCE}
 KEPT = 30 * DAY
 
 
@@ -51,7 +60,7 @@ async def expire(store, before):
 
 
 async def first_state(store, of):
-    (state,) = await read_states(store, of, [PeriodKey(NOW)], NOW + KEPT)
+    (state,) = await period_states(store, of, [PeriodKey(NOW)], NOW + KEPT)
     return state
 
 
