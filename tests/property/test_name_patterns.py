@@ -7,9 +7,10 @@ from itertools import product
 import pytest
 
 from tests.support.scale import seeds
-from tocsin.domain.alerts import selectors
+from tocsin.domain.alerts import policy_matching
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
-from tocsin.domain.alerts.selectors import Selectors, SubjectSelector
+from tocsin.domain.alerts.policy_matching import Selectors
+from tocsin.domain.alerts.selectors import SubjectSelector
 
 # The expressions of `fnmatch` can look like nested sets.
 pytestmark = pytest.mark.filterwarnings("ignore::FutureWarning")
@@ -53,8 +54,8 @@ def test_random_patterns_match_as_with_fnmatch(seed):
 
 @pytest.mark.parametrize("seed", seeds(3))
 def test_steps_and_remembered_matches_change_no_result_across_edits(seed, monkeypatch):
-    monkeypatch.setattr(selectors, "SMALL_COST", 40)
-    monkeypatch.setattr(selectors, "MAX_REMEMBERED", 4)
+    monkeypatch.setattr(policy_matching, "SMALL_COST", 40)
+    monkeypatch.setattr(policy_matching, "MAX_REMEMBERED", 4)
     rng, scopes, versions = random.Random(seed), [], [([], Selectors([], []))]
     for _ in range(300):
         name = "".join(rng.choices("ab*?", k=rng.randint(1, 3)))

@@ -13,10 +13,11 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE, NOW, every, fail, succeed, triggered
 from tests.support.monitors import monitor, report
 from tests.support.stores import InMemory
-from tocsin.domain.alerts import selectors
+from tocsin.domain.alerts import policy_matching
 from tocsin.domain.alerts.incident import Severity
+from tocsin.domain.alerts.policy_matching import STEP_COST
 from tocsin.domain.alerts.rules_and_silences import FOREVER, Silence
-from tocsin.domain.alerts.selectors import STEP_COST, SubjectSelector
+from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.instant import SECOND
@@ -96,7 +97,7 @@ async def test_a_failure_that_waits_is_notified_and_its_recovery_does_not_overta
 
 
 async def test_subjects_without_room_to_wait_cause_no_endless_loop(desk, monkeypatch):
-    monkeypatch.setattr(selectors, "MAX_WAITING", 0)
+    monkeypatch.setattr(policy_matching, "MAX_WAITING", 0)
     await add_patterns(desk)
     await desk.monitor("it")
     await says(desk, FAILED, "it")
@@ -179,7 +180,7 @@ async def test_a_sweep_before_the_stored_failure_does_not_lose_the_recovery(desk
 
 @pytest.mark.parametrize("names", [["a"] * 4, ["a", "b", "c", "d"]], ids=["signals", "subjects"])
 async def test_a_namespace_with_much_waiting_hides_no_other(desk, monkeypatch, names):
-    monkeypatch.setattr(selectors, "MAX_WAITING", 1)
+    monkeypatch.setattr(policy_matching, "MAX_WAITING", 1)
     monkeypatch.setattr(background_matching, "MAX_WAITING", 1)
     monkeypatch.setattr(alert_store, "BATCH", 1)
     monkeypatch.setattr(background_matching.BackgroundMatcher, "start", lambda _: None)

@@ -5,7 +5,8 @@ from dataclasses import InitVar, dataclass, field, replace
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
-from tocsin.domain.alerts.selectors import Selectors, SubjectSelector
+from tocsin.domain.alerts.policy_matching import Selectors
+from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule

@@ -6,8 +6,8 @@ from typing import Protocol
 
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.policy_matching import STEP_COST
 from tocsin.domain.alerts.rules_and_silences import Silence
-from tocsin.domain.alerts.selectors import STEP_COST
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
 from tocsin.pacing import Pacer, cooperatively

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 from sqlalchemy import Connection
 
-from tocsin.domain.alerts.selectors import MAX_WAITING, Selectors
+from tocsin.domain.alerts.policy_matching import MAX_WAITING, Selectors
 from tocsin.domain.instant import Millis
 from tocsin.pacing import Pacer
 from tocsin.store.sql.alerts.policy_cache import PolicyCache

@@ -11,6 +11,7 @@ from typing_extensions import override
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
 from tocsin.domain.alerts.incident import Subject
+from tocsin.domain.alerts.policy_matching import MatchBudget
 from tocsin.domain.alerts.rules_and_silences import (
     AlertPolicy,
     BoardRoute,
@@ -18,7 +19,6 @@ from tocsin.domain.alerts.rules_and_silences import (
     Rule,
     Silence,
 )
-from tocsin.domain.alerts.selectors import MatchBudget
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.alerts.policy_cache import CachedPolicy, PolicyCache

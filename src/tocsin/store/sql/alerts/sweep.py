@@ -17,8 +17,8 @@ from tocsin.domain.alerts.job_deadlines import START_WITHIN, grace_after_outage
 from tocsin.domain.alerts.job_signals import failure_signal
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
 from tocsin.domain.alerts.overdue_jobs import check_job
+from tocsin.domain.alerts.policy_matching import MatchBudget
 from tocsin.domain.alerts.rules_and_silences import FOREVER, RunLimits
-from tocsin.domain.alerts.selectors import MatchBudget
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.attempts import missing_worker_signal
 from tocsin.domain.errors import StoreCorrupt
