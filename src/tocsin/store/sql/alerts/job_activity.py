@@ -1,13 +1,13 @@
 """Loading of the facts that decide whether something about a job is overdue."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from typing import Any
 
 from sqlalchemy import Connection, Row, bindparam, func, select, text
 
 from tocsin.domain.alerts.job_deadlines import Allowance, next_fire_time
-from tocsin.domain.alerts.overdue_jobs import SKIP_WINDOW, JobActivity
+from tocsin.domain.alerts.overdue_jobs import SKIP_WINDOW, JobActivity, prevents_recovery
 from tocsin.domain.alerts.rules_and_silences import DEFAULT_RULE, AlertPolicy, Rule
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.claims.misfire_and_overlap import is_for_scheduled_time
@@ -26,7 +26,7 @@ from tocsin.store.sql.alerts.tables import (
 )
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.claims.held_executions import try_decode_execution
-from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.deferred.rows import load_attempts
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.jobs.cache import JobCache
@@ -94,6 +94,19 @@ _DISMISSED = (
 def load_recent_executions(conn: Connection, job_id: str) -> list[Execution]:
     """Load a job's newest executions, newest first."""
     return _decode(conn.execute(_RECENT, {"of": job_id}).all())
+
+
+def check_recoveries(
+    conn: Connection, cache: JobCache, ids: Collection[str], now: Millis
+) -> tuple[set[str], set[str]]:
+    """Return the jobs that are still overdue, and those whose rule takes too long to find now."""
+    overdue, unmatched = set(), set(ids)
+    for part in sorted_chunks(ids):
+        for activity in load_activities(conn, cache, part, now):
+            unmatched.remove(activity.job_id)
+            if prevents_recovery(activity, now):
+                overdue.add(activity.job_id)
+    return overdue, unmatched
 
 
 def load_activities(

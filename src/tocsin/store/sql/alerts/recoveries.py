@@ -10,13 +10,12 @@ from sqlalchemy import Connection, bindparam, func, or_, select, text, union
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.job_deadlines import START_WITHIN, LostPeriods, list_losses
 from tocsin.domain.alerts.job_signals import recovery_signal
-from tocsin.domain.alerts.overdue_jobs import prevents_recovery
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.recovery import backfill_counts, makes_up_for, stands_for
-from tocsin.store.sql.alerts.job_activity import RECENT, load_activities
+from tocsin.store.sql.alerts.job_activity import RECENT, check_recoveries
 from tocsin.store.sql.alerts.job_deadlines import (
     add_lost_periods,
     clear_deadlines,
@@ -213,10 +212,9 @@ def find_still_overdue(
     for part in sorted_chunks(ids):
         parameters = {"ids": part, "now": now, "long_ago": now - START_WITHIN}
         busy = part if any_job else conn.scalars(_WITH_OTHER_WORK, parameters).all()
-        if busy:
-            activities = load_activities(conn, tx.cache, busy, now)
-            found.update(job.job_id for job in activities if prevents_recovery(job, now))
-            unmatched |= set(busy) - {job.job_id for job in activities}
+        overdue, unchecked = check_recoveries(conn, tx.cache, busy, now)
+        found |= overdue
+        unmatched |= unchecked
     request_checks(conn, found | unmatched, now)
     tx.alerts.maybe_overdue |= unmatched
     return found

@@ -9,14 +9,13 @@ import structlog
 from sqlalchemy.exc import SQLAlchemyError
 
 from tocsin.domain.alerts.grouping import apply_signals
-from tocsin.domain.alerts.overdue_jobs import prevents_recovery
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_grouping_input, load_subjects
-from tocsin.store.sql.alerts.job_activity import load_activities
+from tocsin.store.sql.alerts.job_activity import check_recoveries
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
@@ -117,12 +116,8 @@ def _omit_void_recoveries(
     tx: Transaction, signals: list[Signal], now: Millis
 ) -> tuple[list[Signal], set[str]]:
     """Apply ``Signal.unless_overdue``; also return the jobs that cannot be checked yet."""
-    unchecked, overdue = {signal.id for signal in signals if signal.unless_overdue}, set()
-    for part in sorted_chunks(unchecked.copy()):
-        for job in load_activities(tx.conn, tx.cache, part, now):
-            unchecked.remove(job.job_id)
-            if prevents_recovery(job, now):
-                overdue.add(job.job_id)
+    ids = {signal.id for signal in signals if signal.unless_overdue}
+    overdue, unchecked = check_recoveries(tx.conn, tx.cache, ids, now)
     kept = [signal for signal in signals if not (signal.unless_overdue and signal.id in overdue)]
     return kept, unchecked
 
