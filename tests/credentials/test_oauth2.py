@@ -2,7 +2,7 @@
 
 import base64
 import threading
-from contextlib import closing
+from contextlib import ExitStack, closing
 from urllib.parse import parse_qsl
 
 import httpx
@@ -139,7 +139,8 @@ def test_a_hanging_provider_delays_no_other_job_and_its_jobs_are_retried(node, t
         recovered.wait()
         return Answer(200, {"access_token": "late-token", "expires_in": "3599"})
 
-    with answering(hang) as slow:
+    with answering(hang) as slow, ExitStack() as cleanup:
+        cleanup.callback(recovered.set)
         client(node, "slow", slow.url, target.url, audience="api", parameters={"resource": "a b"})
         slow.first.append(Answer(503))
         retry = {"max_attempts": 20, "initial": "600ms", "factor": 1}

@@ -4,13 +4,14 @@
 leads elsewhere (307), anything else is answered with 200.
 """
 
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from typing import NamedTuple
 from urllib.parse import parse_qs, urlsplit
+
+from tests.support.http_server import serving_http
 
 
 class Seen(NamedTuple):
@@ -62,14 +63,6 @@ def listening() -> Iterator[Listener]:
         def log_message(self, *_: object) -> None:
             pass
 
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    server.daemon_threads = True
-    listener = Listener(server.server_address[1])
-    thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
-    thread.start()
-    try:
+    with serving_http(Handler) as port:
+        listener = Listener(port)
         yield listener
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join(5)

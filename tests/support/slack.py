@@ -10,10 +10,11 @@ import threading
 from collections.abc import AsyncIterator, Iterator
 from contextlib import asynccontextmanager, contextmanager
 from dataclasses import dataclass, field
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from typing import Any
 from urllib.parse import parse_qsl, urlsplit
 
+from tests.support.http_server import serving_http
 from tests.support.slack_blocks import look, mentioned, read_markup, refusals
 from tocsin.channels.port import Transport
 from tocsin.delivery.http import EgressGuard, HttpClient
@@ -287,17 +288,8 @@ def fake_slack() -> Iterator[FakeSlack]:
         def log_message(self, *_: object) -> None:
             pass
 
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    server.daemon_threads = True
-    slack.port = server.server_address[1]
-    thread = threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True)
-    thread.start()
-    try:
+    with serving_http(Handler) as slack.port:
         yield slack
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join(5)
     assert not slack.refused, slack.refused
 
 

@@ -4,13 +4,13 @@ import os
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from http.server import BaseHTTPRequestHandler
 from random import Random
-from threading import Thread
 from typing import Any
 
 import pytest
 
+from tests.support.http_server import serving_http
 from tests.support.scale import SCALE
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import require_resolved
@@ -43,15 +43,8 @@ def receiving() -> Iterator[tuple[str, list[dict[str, Any]]]]:
         def log_message(self, *_: object) -> None:
             pass
 
-    server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-    thread = Thread(target=server.serve_forever, args=[0.01])
-    thread.start()
-    try:
-        yield f"http://127.0.0.1:{server.server_port}", seen
-    finally:
-        server.shutdown()
-        server.server_close()
-        thread.join()
+    with serving_http(Handler) as port:
+        yield f"http://127.0.0.1:{port}", seen
 
 
 @pytest.mark.needs("curl", "wget")
