@@ -4,6 +4,7 @@ import contextlib
 import json
 import threading
 import time
+import uuid
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qs, urlsplit
@@ -84,8 +85,10 @@ class FakeNode:
         self._server.server_close()
 
     def offer(self, command, *, due=True, **fields):
-        name = f"run-{len(self.runs)}"
-        known = {"id": name, "execution_id": name, "job_id": "j", "job_name": "job", "attempt": 1}
+        # Unique, as a real id is: a runner looks for a run's orphans among all processes.
+        name = uuid.uuid4().hex
+        known = {"id": name, "execution_id": f"run-{len(self.runs)}", "attempt": 1}
+        known |= {"job_id": "j", "job_name": "job"}
         self.runs[name] = Run({**known, "command": command, "heartbeat_ms": 100, **fields}, due=due)
         self._changed.set()
         return self.runs[name]

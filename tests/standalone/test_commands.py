@@ -37,7 +37,7 @@ def test_a_command_gets_the_environment_and_directory_of_cron(host, node):
         "A": "ü $HOME",
         "HOST_FOLDER": str(host.folder),
         "TOCSIN_EXECUTION_ID": "run-0",
-        "TOCSIN_RUN_ID": "run-0",
+        "TOCSIN_RUN_ID": env.assignment["id"],
         "TOCSIN_JOB_ID": "j",
         "TOCSIN_JOB_NAME": "job",
         "TOCSIN_FIRE_TIME": "2030-01-01T00:00:00Z",

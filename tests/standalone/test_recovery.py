@@ -107,6 +107,19 @@ def test_a_killed_supervisor_leaves_no_orphan_and_the_run_is_lost(host, node, wi
     assert (host.command_pids(), host.ledger()) == (set(), ONCE)
 
 
+def test_stopping_orphans_spares_the_commands_of_another_runner(host, node, tmp_path):
+    with closing(FakeNode()) as other_node, closing(Host(tmp_path / "other")) as other:
+        other.define(gated=f"echo before; {AWAIT_GATE}")
+        other.start([other_node.url], other_node.key)
+        lost, spared = node.offer("gated"), other_node.offer("gated")
+        for run in lost, spared:
+            run.wait_for_output("before")
+        host.kill_supervisors()
+        assert lost.wait()["stopped"] == "lost"
+        other.open_gate()
+        assert spared.wait()["exit_code"] == 0
+
+
 @pytest.mark.parametrize(("reboot", "stopped", "ledger"), [(False, None, ONCE), (True, "lost", [])])
 def test_a_take_whose_response_was_lost_is_repeated(host, node, reboot, stopped, ledger):
     node.after["take"] = UNAVAILABLE
@@ -146,7 +159,8 @@ def test_of_two_runners_one_starts_each_run(host, node, tmp_path):
         other.wait_for_log("runner.connected")
         for run in [node.offer("quick") for _ in range(20)]:
             assert run.wait()["exit_code"] == 0
-        assert sorted(host.ledger() + other.ledger()) == sorted((name, 1) for name in node.runs)
+        offered = [(run.assignment["execution_id"], 1) for run in node.runs.values()]
+        assert sorted(host.ledger() + other.ledger()) == sorted(offered)
 
 
 @pytest.mark.exhaustive
