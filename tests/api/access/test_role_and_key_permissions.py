@@ -293,16 +293,16 @@ async def test_a_public_route_ignores_a_wrong_key(api: Guarded) -> None:
 
 
 async def test_public_routes_disclose_no_statistics(api: Guarded) -> None:
-    api.api.checks[0] = type(api.api.checks[0])(name="store", ok=False, detail="host db1 is down")
+    api.api.checks[0] = type(api.api.checks[0])(name="store", ok=False, detail="host pg1 is down")
     limited = await api.of(role="viewer")
     for client in (api.anonymous, limited):
         health = (await client.get("/healthz")).json()
         assert (health["succeeded"], health["failed"], health["failed_ratio"]) == (None,) * 3
         ready = await client.get("/readyz")
         assert (ready.status_code, ready.json()["ready"]) == (503, False)
-        assert "db1" not in ready.text
+        assert "pg1" not in ready.text
     assert (await api.api.client.get("/healthz")).json()["succeeded"] == 0
-    assert "db1" in (await api.api.client.get("/readyz")).text
+    assert "pg1" in (await api.api.client.get("/readyz")).text
 
 
 async def test_the_echo_omits_credentials(api: Guarded) -> None:

@@ -20,7 +20,7 @@ DEFINITION = {
     "schedule": {"every": "15m"},
     "target": {
         "url": "https://example.com/{{ job_name }}",
-        "headers": {"Authorization": "Bearer abc", "X-Api-Key": "abc", "X-Team": "ops"},
+        "headers": {"Authorization": "Bearer hunter2", "X-Api-Key": "hunter2", "X-Team": "ops"},
         "body": {"attempt": "{{ attempt }}"},
         "timeout": "5m",
     },
@@ -51,7 +51,7 @@ class TestTrial:
         assert headers["Authorization"] == "Bearer ••••••"
         assert headers["X-Api-Key"] == "••••••"
         assert headers["Tocsin-Job-Name"] == "report"
-        assert "abc" not in str(request)
+        assert "hunter2" not in str(request)
 
     async def test_an_invalid_definition_is_not_called(self) -> None:
         async with serving(InMemory(), attempt=build.attempt()) as api:
