@@ -7,7 +7,10 @@ from datetime import UTC, date, datetime
 
 import pytest
 
-from tests.support.process import KEY
+from tests.support.cluster import ClusterNode, PostgresRows
+from tests.support.postgres import new_database
+from tests.support.process import KEY, Tocsin
+from tests.support.scale import sampled
 from tests.unit.cli.fake_api import Answer, serving_fake
 from tocsin.client import Client, Conflict, Invalid
 
@@ -28,6 +31,19 @@ STEPS = """\
 2. purge  1 period
    Sun 2024-03-31 03:00:00 CEST  open  Its run gave up waiting for dump.
 """
+
+
+@pytest.fixture(scope="module", params=sampled(["sqlite", "postgres"], "sqlite"))
+def server(request, tmp_path_factory):
+    """The replicated store is the subject of replicated/test_followers.py."""
+    home = tmp_path_factory.mktemp("server")
+    if request.param == "postgres":
+        url = new_database()
+        made = ClusterNode(home, url=url, rows=PostgresRows(url))
+    else:
+        made = Tocsin(home)
+    yield made.start()
+    made.close()
 
 
 @pytest.fixture
@@ -108,6 +124,14 @@ def test_a_backfill_shows_its_periods_and_fails_with_its_child(shell, target):
         assert "Downstream  purge: 0 of 2 periods succeeded, 2 failed\n" in shown
         assert shown.endswith("Sat 2024-03-30 03:00:00 CET   done   A run succeeded.\n")
     assert shell.run("jobs", "backfill", "purge").count("HTTP 500") == 2
+
+
+def test_the_history_shows_the_period_and_parameters_of_each_run(shell):
+    schedule = ("--cron", "0 3 * 3 *", "--tz", "Europe/Berlin")
+    shell.run("jobs", "create", "export", *schedule, "--log", "x", "--param", "region=eu")
+    shell.run("jobs", "backfill", "export", *RANGE, "--param", "region=us", "--wait")
+    listed = shell.run("executions", "list", "export")
+    assert [listed.count(text) for text in ("2024-03-30", "2024-03-31", "region=us")] == [1, 1, 2]
 
 
 @pytest.mark.parametrize(

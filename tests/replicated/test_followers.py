@@ -11,6 +11,7 @@ import pytest
 
 from tests.support.process import AUTHORIZED, KEY, Receiver, wait_until
 from tests.support.replicas import STEADY, Member, Replicas, command
+from tocsin.client import Client
 from tocsin.cluster.certificates import certificate_paths
 
 pytestmark = [pytest.mark.needs("linux", "etcd"), pytest.mark.alone]
@@ -133,6 +134,15 @@ def a_repair_is_started_and_read_on_followers(one: Member, other: Member) -> Non
     repaired = command(one, "jobs", "repair", "dump", "--wait")
     assert repaired.returncode == 0, repaired.stdout
     assert states() == ["done", "done"]
+
+    one.client.put("/api/v1/pools/db", json={"concurrency": 0}).raise_for_status()
+    run = one.post("/jobs/dump/trigger", expect=202)
+    one.post(f"/executions/{run['id']}/cancel", expect=200)
+    one.client.put("/api/v1/pools/db", json={"concurrency": 1}).raise_for_status()
+    with Client(str(other.client.base_url), key=KEY) as library:
+        assert [period.state for period in library.periods.list("dump")] == ["open", "done"]
+        library.repairs.wait(library.repairs.start("dump"), timeout=60)
+    assert states() == ["done"] * 4
 
 
 def limits_hold(one: Member) -> None:

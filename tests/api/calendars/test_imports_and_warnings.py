@@ -76,6 +76,12 @@ async def test_an_event_ends_on_the_day_that_its_program_means(api, lines, last)
     assert [day["date"] for day in days] == [f"2027-07-0{day + 1}" for day in range(last)]
 
 
+async def test_a_weekly_event_keeps_the_last_day_of_an_end_in_utc(api):
+    text = icalendar(event("0702", "Fridays", "RRULE:FREQ=WEEKLY;UNTIL=20270715T220000Z;BYDAY=FR"))
+    days = (await rehearse(api, import_text=text))["calendar"]["days"]
+    assert [day["date"] for day in days] == ["2027-07-02", "2027-07-09", "2027-07-16"]
+
+
 @pytest.mark.parametrize(
     ("definition", "field", "words"),
     [

@@ -98,6 +98,18 @@ async def test_a_child_alerts_when_its_rescheduled_parent_dropped_the_period(sit
 
 
 @story
+async def test_a_child_that_is_added_after_a_reschedule_alerts_and_can_be_released(site):
+    await site.add_job("dump", NIGHTLY)
+    await site.visit(NIGHT)
+    await site.edit("dump", schedule={"cron": "30 0 * * *"})
+    await site.add_job("purge", "0 2 * * *", after=["dump"])
+    await site.visit("01-12T02:00", "01-12T02:05")
+    assert await site.down() == {"purge": "late"}
+    await site.trigger("purge", "2027-01-12")
+    assert (site.called(), await site.down()) == (["dump", "purge"], {})
+
+
+@story
 async def test_a_blocked_child_recovers_when_its_parent_is_removed(site):
     await site.add_job("a", NIGHTLY)
     await site.add_job("x", NIGHTLY)

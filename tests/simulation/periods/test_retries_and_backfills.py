@@ -32,14 +32,16 @@ async def test_an_incident_retry_starts_a_child_only_after_its_parent(site):
     assert await site.down() == {}
 
 
+@pytest.mark.parametrize("remedy", ["trigger", "repair", "retry_all", "retry_incident"])
 @story
-async def test_a_named_run_supersedes_the_waiting_run_of_its_period(site):
+async def test_a_named_run_supersedes_the_waiting_run_of_its_period(site, remedy):
     await site.add_job("load", NIGHTLY)
     await site.add_job("payroll", after=["load"], delivery="at_most_once")
     site.failures["load"] = 1
     await site.visit(NIGHT)
     await site.trigger("payroll", "2027-01-12")
-    await site.trigger("load", "2027-01-12")
+    arguments = {"trigger": ("load", "2027-01-12"), "repair": ("load",)}
+    await getattr(site, remedy)(*arguments.get(remedy, ()))
     assert site.called() == ["load", "payroll", "load"]
     assert "superseded" in [reason for _, reason in await site.endings("payroll")]
     assert await site.states("payroll") == {NIGHT: "done"}

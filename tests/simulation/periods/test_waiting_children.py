@@ -60,6 +60,17 @@ async def test_a_monthly_child_alerts_when_its_hourly_parent_drops_the_period(si
 
 
 @story
+async def test_a_blocked_child_is_announced_under_a_rule_with_late(site):
+    settings = {"url": f"https://app.example.com/{site.name}/alerts"}
+    await site.require("PUT", "/channels/ops", {"kind": "webhook", "settings": settings})
+    rule = {"when": {"names": ["payroll"]}, "late": "10m", "channels": ["ops"]}
+    await site.require("PUT", "/rules/payroll", rule)
+    await _block_payroll(site, _outage)
+    subjects = [message["data"]["incident"]["subjects"] for message in site.messages]
+    assert "payroll" in [subject["name"] for listed in subjects for subject in listed]
+
+
+@story
 async def test_a_monthly_child_alerts_and_needs_a_decision_when_its_parent_is_skipped(site):
     await _block_payroll(site, _skip)
     remaining = (await site.repair("payroll"))["remaining"]
@@ -99,6 +110,17 @@ async def test_a_blocked_child_stays_down_after_plain_triggers(site):
         assert await site.down() == {"billing": "late"}
     assert NIGHT not in site.successes("billing")
     await site.repair("orders")
+    assert [site.successes(job).count(NIGHT) for job in ("orders", "billing")] == [1, 1]
+    assert await site.down() == {}
+
+
+@story
+async def test_an_incident_retry_after_plain_triggers_does_the_failed_period_once(site):
+    await _fail_orders(site)
+    for job in ("orders", "billing"):
+        await site.trigger(job)
+    await site.retry_incident()
+    assert site.called()[3:] == ["orders", "billing"]
     assert [site.successes(job).count(NIGHT) for job in ("orders", "billing")] == [1, 1]
     assert await site.down() == {}
 
