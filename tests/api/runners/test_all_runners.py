@@ -254,18 +254,37 @@ async def test_all_runners_starts_nothing_beyond_its_limit(quick):
     assert "101 runners match" in (await quick.get(execution))["error"]
 
 
-async def test_each_host_runs_every_queued_trigger(quick, monkeypatch):
-    monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_OPEN_RUNS", 12)
-    a, _ = await hosts(quick, "queue")
+@pytest.mark.parametrize("max_open", [3, 100])
+async def test_each_host_runs_every_queued_trigger(quick, monkeypatch, max_open):
+    monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_OPEN_RUNS", max_open)
+    runners = await hosts(quick, "queue")
     executions = []
     for _ in range(13):
         await quick.advance(1)
         executions.append(await quick.trigger())
-    await a.send(f"{executions[-1]}.1", "take", 409)
-    refused = await quick.api.ask(
-        "POST", f"{JOBS}/{(await quick.get(executions[0]))['job_id']}/trigger", status=202
-    )
-    assert refused.json()["reason"] == "queue_full"
     for execution in executions:
-        await a.send(f"{execution}.1", "take")
-        await a.send(f"{execution}.1", "result", exit_code=0)
+        await quick.fire()
+        for runner in runners:
+            await runner.send(f"{execution}.1", "take")
+            await runner.send(f"{execution}.1", "result", exit_code=0)
+    assert [(await quick.outcome(one))[0] for one in executions] == ["succeeded"] * 13
+
+
+async def test_an_offline_host_and_scheduled_runs_do_not_hold_up_queued_triggers(
+    quick, monkeypatch
+):
+    for module in ("claims.queue_limits", "runners.run_admission"):
+        monkeypatch.setattr(f"tocsin.domain.{module}.MAX_OPEN_RUNS", 2)
+    a, _ = await hosts(quick, "queue", schedule={"every": "20s"})
+    triggers, started = [], []
+    for _ in range(7):
+        await quick.advance(1)
+        triggers.append(await quick.trigger())
+    for _ in range(24):
+        await quick.fire()
+        while offered := await a.poll():
+            await a.send(offered[0], "take")
+            await a.send(offered[0], "result", exit_code=0)
+            started.append(offered[0].partition(".")[0])
+        await quick.advance(5 * SECOND)
+    assert [run for run in started if run in triggers] == triggers

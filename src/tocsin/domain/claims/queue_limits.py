@@ -15,17 +15,20 @@ from tocsin.domain.jobs.model import JobSpec, Overlap
 MAX_QUEUED_TRIGGERS = 10_000
 
 MAX_OPEN_RUNS = 100
-"""The limit of a job that runs on all runners, since each of their requests reads all open runs."""
-
-
-def trigger_limit(spec: JobSpec) -> int:
-    """Return how many runs of a job with overlap ``queue`` may wait when a trigger arrives."""
-    return MAX_OPEN_RUNS if spec.target.overlaps_per_worker else MAX_QUEUED_TRIGGERS
+"""Each request of a runner reads all open runs of an ``all_runners`` job, so further ones wait."""
 
 
 def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
     """Decide the start of a trigger or a webhook delivery."""
-    waiting = live.running - 1 if spec.target.overlaps_per_worker else live.queued
-    if spec.applied_overlap is Overlap.QUEUE and waiting >= trigger_limit(spec):
-        return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
-    return apply_overlap_policy(spec.execution_overlap, live, scheduled=False)
+    overlap = spec.execution_overlap
+    if spec.applied_overlap is Overlap.QUEUE:
+        if live.queued >= MAX_QUEUED_TRIGGERS:
+            return OverlapDecision(state=State.SKIPPED, reason=Reason.QUEUE_FULL)
+        if live.queued or count_free_places(live) <= 0:
+            overlap = Overlap.QUEUE
+    return apply_overlap_policy(overlap, live, scheduled=False)
+
+
+def count_free_places(live: LiveCounts) -> int:
+    """Count the runs that an ``all_runners`` job may open. The last hardly waits for any host."""
+    return MAX_OPEN_RUNS + 1 - live.running

@@ -13,7 +13,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     LiveCounts,
     OverlapDecision,
 )
-from tocsin.domain.claims.queue_limits import admit_trigger, trigger_limit
+from tocsin.domain.claims.queue_limits import admit_trigger
 from tocsin.domain.errors import Forbidden, NotFound, QueueFull, StoreError
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.formats import HOOK
@@ -179,6 +179,6 @@ def _admit(job: Job, live: LiveCounts) -> OverlapDecision:
         return OverlapDecision(state=State.SKIPPED, reason=Reason.RETIRED)
     decision = admit_trigger(job.spec, live)
     if decision.reason is Reason.QUEUE_FULL:
-        message = f"the job's queue is full, with {trigger_limit(job.spec):,} waiting runs"
+        message = f"the job's queue is full, with {live.queued:,} waiting runs"
         raise QueueFull(message, wait=RETRY_AFTER)
     return decision

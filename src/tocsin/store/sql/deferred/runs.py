@@ -27,7 +27,11 @@ from tocsin.store.sql.deferred.rows import (
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.output import append_output
 from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.executions.unfinished import write_attempts, write_execution_states
+from tocsin.store.sql.executions.unfinished import (
+    open_queued_runs,
+    write_attempts,
+    write_execution_states,
+)
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import jobs
 
@@ -112,6 +116,9 @@ def write_runs(
             add_signals(tx, after.signals, now=now)
         changed = [] if execution.state is before.execution.state else [execution]
         updates.append(RunUpdate(run=replace(after, signals=(), output=()), changed=changed))
+    finished_jobs = (one.run.job for one in updates if one.changed and not one.run.execution.live)
+    for job_id in {job.id for job in finished_jobs if job and job.spec.target.overlaps_per_worker}:
+        open_queued_runs(tx.conn, tx.statements, job_id)
     ended = [execution for one in updates for execution in one.changed]
     # A run is skipped here only in favour of another one.
     running = {one.job_id for one in ended if one.state is State.SKIPPED}

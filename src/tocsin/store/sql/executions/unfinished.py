@@ -18,6 +18,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     is_for_scheduled_time,
     may_skip_fires,
 )
+from tocsin.domain.claims.queue_limits import count_free_places
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
@@ -50,6 +51,13 @@ _LIVE_OF_JOB = (
     .with_for_update()
 )
 _QUEUE_LENGTH = select(func.count()).where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
+_FIRST_QUEUED = (
+    select(executions.c.id)
+    .where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
+    .order_by(executions.c.id)
+    .limit(bindparam("limit"))
+    .with_for_update(skip_locked=True)
+)
 _LAST_PLANNED = (
     select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
     .where(
@@ -85,11 +93,20 @@ def count_for_admission(
 
     An unscheduled run needs only the length of a long queue, for which the index suffices.
     """
-    if job.spec.execution_overlap is Overlap.QUEUE and not is_for_scheduled_time(new, job.spec):
+    if job.spec.applied_overlap is Overlap.QUEUE and not is_for_scheduled_time(new, job.spec):
         queued = conn.execute(_QUEUE_LENGTH, {"job_id": job.id}).scalar_one()
         if queued >= _LONG_QUEUE:
             return LiveCounts(queued=queued)
     return statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
+
+
+def open_queued_runs(conn: Connection, statements: Statements, job_id: str) -> None:
+    """Let the oldest queued runs of an ``all_runners`` job take its free places."""
+    if conn.scalar(_FIRST_QUEUED, {"job_id": job_id, "limit": 1}) is None:
+        return
+    free = count_free_places(statements.count_unfinished(conn, [job_id])[job_id])
+    if ids := conn.scalars(_FIRST_QUEUED, {"job_id": job_id, "limit": max(0, free)}).all():
+        conn.execute(update(executions).where(executions.c.id.in_(ids)).values(queued=False))
 
 
 def lock_unfinished_executions(conn: Connection, job_id: str) -> list[Execution]:
