@@ -18,6 +18,7 @@ EXCEPTIONS = {
     "require_current_calendars",  # An edit of a calendar does not wait for its future users.
     "_purge_jobs",  # No other transaction uses a job that was deleted long ago.
     "delete_history",  # Likewise for expired rows.
+    "restart_windows",  # The job had no windows, so no result advances them.
     "reset_future_timestamps",  # Only after the clock was set back.
 }
 """The functions whose locks are not checked."""

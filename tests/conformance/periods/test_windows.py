@@ -1,6 +1,7 @@
 """Periods that another run has done, or may have done: in long outages, and as history expires."""
 
 import pytest
+from msgspec.structs import replace
 
 from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every, job, triggered
@@ -22,11 +23,16 @@ from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Overlap
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.state import PeriodState
+from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import NewJob
 from tocsin.store.sql.periods import runs
 
 WINDOWED = HttpTarget(url="https://example.com/pay?since={{ since }}")
+ON_ALL_RUNNERS = CommandTarget(
+    command="pay", runner=("db",), args=("{{ since }}",), all_runners=True
+)
+COMMANDS = {"capabilities": frozenset({"command"})}
 SINGLE_CALL = {"retry": RetryPolicy(max_attempts=1), "delivery": DeliveryMode.AT_MOST_ONCE}
 KEPT = 30 * DAY
 
@@ -41,7 +47,7 @@ def time_out(claim, now):
 
 
 async def add_hourly(store, **fields):
-    await add(store, pay := job("pay", every(HOUR), created_at=NOW - 1, **SINGLE_CALL, **fields))
+    await add(store, pay := job("pay", every(HOUR), created_at=NOW - 1, **SINGLE_CALL | fields))
     await store.register(build.node(ttl=100 * DAY))
     return pay
 
@@ -116,9 +122,18 @@ async def test_a_named_run_is_kept_until_the_failure_before_it_is_deleted(store)
         assert await first_state(store, pay) is PeriodState.DONE
 
 
-@pytest.mark.parametrize("end", [build.succeed, time_out])
-async def test_the_first_window_of_an_existing_job_begins_after_its_expired_history(store, end):
-    pay = await add_hourly(store)
+@pytest.mark.parametrize(
+    ("delivery", "end"),
+    [
+        (DeliveryMode.AT_MOST_ONCE, build.succeed),
+        (DeliveryMode.AT_MOST_ONCE, time_out),
+        (DeliveryMode.AT_LEAST_ONCE, build.succeed),
+    ],
+)
+async def test_the_first_window_of_an_existing_job_begins_after_its_expired_history(
+    store, delivery, end
+):
+    pay = await add_hourly(store, delivery=delivery)
     await run_hours(store, build.succeed, end)
     await expire(store, NOW + HOUR + MINUTE)
     timer = build.timer(pay, after=NOW + HOUR)
@@ -126,11 +141,40 @@ async def test_the_first_window_of_an_existing_job_begins_after_its_expired_hist
     assert (await claim_one(store, NOW + 2 * HOUR)).execution.context.since == NOW + HOUR
 
 
-async def test_retention_does_not_shorten_the_first_window_of_an_at_least_once_job(store):
+async def test_retention_does_not_shorten_the_first_window_of_a_job_that_has_never_run(store):
     await add(store, job("pay", every(HOUR), target=WINDOWED), after=NOW + 4 * HOUR)
     await store.register(build.node(ttl=DAY))
     await expire(store, NOW + 3 * HOUR)
     assert (await claim_one(store, NOW + 5 * HOUR)).execution.context.since == NOW
+
+
+@pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.QUEUE])
+@pytest.mark.parametrize("target", [WINDOWED, ON_ALL_RUNNERS])
+async def test_a_window_begins_after_that_of_a_slow_run(store, target, overlap):
+    await add(store, job("pay", every(HOUR), target=target, overlap=overlap))
+    await store.register(build.node(ttl=DAY))
+    await _check_that_the_next_run_waits(store)
+
+
+async def test_a_timer_of_format_4_does_not_start_a_window_beside_another(store):
+    pay = job("pay", every(HOUR), target=WINDOWED)
+    timer = replace(build.timer(pay, after=NOW), exact=False)
+    await add(store, NewJob(job=pay, timer=timer))
+    await store.register(build.node(ttl=DAY))
+    await trigger(store, triggered(pay, NOW, exact=False), now=NOW)
+    await _check_that_the_next_run_waits(store)
+
+
+async def _check_that_the_next_run_waits(store):
+    slow = await claim_one(store, NOW, **COMMANDS)
+    assert slow.execution.context.since is not None
+    assert await claim_all(store, NOW + HOUR, **COMMANDS) == []
+    ended = NOW + HOUR + MINUTE
+    await record(store, build.succeed(slow, ended), now=ended)
+    queued = await claim_one(store, ended, **COMMANDS)
+    assert queued.execution.context.since == NOW
+    await record(store, build.succeed(queued, ended), now=ended)
+    assert (await claim_one(store, NOW + 2 * HOUR, **COMMANDS)).execution.exact
 
 
 @pytest.mark.parametrize("after", [(), ("load",)])

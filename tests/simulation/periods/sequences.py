@@ -107,6 +107,7 @@ def seeded(shape, seed):
     for step in SHAPES[shape].steps():
         by_event[_event(step)].append(step)
     weights = {None: 18, "period": 6, "expire": 2, "kill": 1, "outage": 1}
+    weights = {event: weight for event, weight in weights.items() if event in by_event}
     events = ["period", *shared.choices([*weights], [*weights.values()], k=LONG - 1)]
     return tuple(own.choice(by_event[event]) for event in events)
 

@@ -277,11 +277,25 @@ class Windows(Shape):
         " incident-uncertain backfill:sync all:sync repair:sync"
     )
 
+    delivery = ONCE
+
     async def create(self, namespace):
-        window = {"query": "?since={{ since }}", **ONCE}
+        window = {"query": "?since={{ since }}", **self.delivery}
         await namespace.add_job("sync", **self._root(), **window)
-        await namespace.add_job("report", after=["sync"], wait=WAIT, **ONCE)
+        await namespace.add_job("report", after=["sync"], wait=WAIT, **self.delivery)
         await namespace.add_job("export", after=["sync"], wait=WAIT, **window)
+
+
+class DefaultWindows(Windows):
+    """The same with the default delivery. That repeats a lost call, so no node dies in one."""
+
+    openings = _split("slow:sync fail:sync,slow:sync")
+    remedies = _split("trigger:sync for:sync retry:sync bulk downstream:sync")
+    others = _split(
+        "period break:sync heal expire outage fail:export slow:export pause:sync resume skip:sync"
+        " for:export incident backfill:sync all:sync repair:sync"
+    )
+    delivery = {}
 
 
 SHAPES = {
@@ -292,4 +306,5 @@ SHAPES = {
     "standby": Standby,
     "unscheduled": Unscheduled,
     "windows": Windows,
+    "default-windows": DefaultWindows,
 }

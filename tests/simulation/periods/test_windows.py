@@ -185,6 +185,16 @@ async def test_a_run_does_not_repeat_the_window_of_the_call_that_it_replaces(sit
     _assert_no_time_is_loaded_twice(site, "pay")
 
 
+@pytest.mark.parametrize("delivery", ["at_least_once", "at_most_once"])
+@story
+async def test_a_run_does_not_repeat_the_window_of_a_slow_run(site, delivery):
+    await site.add_job("sync", "*/10 * * * * *", query=WINDOW, delivery=delivery)
+    site.slow.add("sync")
+    await asyncio.sleep(3 * STEP)
+    assert len(_windows(site, "sync")) >= 5
+    _assert_no_time_is_loaded_twice(site, "sync")
+
+
 @pytest.mark.parametrize("state", ["done", "uncertain"])
 @story
 async def test_the_first_window_of_an_existing_job_begins_after_a_retried_period(site, state):
@@ -197,3 +207,46 @@ async def test_the_first_window_of_an_existing_job_begins_after_a_retried_period
     await site.edit("sync", target=site.definition("sync", query=WINDOW)["target"])
     await site.visit(NIGHTS[2])
     assert _windows(site, "sync") == [(NIGHTS[1], NIGHTS[2])]
+
+
+@pytest.mark.parametrize("cron", ["0 * * * *", "0 1 1 * *"])
+@pytest.mark.parametrize("failures", [0, 3])
+@story
+async def test_a_new_schedule_does_not_change_the_windows_of_a_backfill(site, cron, failures):
+    await site.go("01-15T12:00")
+    await site.add_job("sync", NIGHTLY, query=WINDOW)
+    if failures:
+        site.failures["sync"] = failures
+        await site.backfill("sync", NIGHTS[0], NIGHTS[2])
+    site.slow.add("sync")
+    await site.backfill("sync", NIGHTS[0], NIGHTS[2])
+    await site.edit("sync", schedule={"cron": cron})
+    await asyncio.sleep(5 * STEP)
+    assert _windows(site, "sync") == list(pairwise(["01-11T01:00", *NIGHTS]))
+
+
+@story
+async def test_a_new_schedule_does_not_change_a_backfill_that_waits_for_its_parent(site):
+    await site.go("01-15T12:00")
+    await site.add_job("load", NIGHTLY)
+    await site.add_job("sync", NIGHTLY, after=["load"], query=WINDOW)
+    site.slow.add("load")
+    await site.backfill("load", NIGHTS[0], NIGHTS[2], downstream=True)
+    await site.edit("sync", schedule={"cron": "0 1 1 * *"})
+    await asyncio.sleep(5 * STEP)
+    assert _windows(site, "sync") == list(pairwise(["01-11T01:00", *NIGHTS]))
+
+
+@pytest.mark.parametrize("runs_without", [True, False])
+@story
+async def test_a_window_that_is_removed_and_added_again_repeats_nothing(site, runs_without):
+    await site.add_job("sync", NIGHTLY, query=WINDOW)
+    await site.visit(NIGHT, "01-12T12:00")
+    triggered_at = short(from_rfc3339((await site.trigger("sync"))["fire_time"]))
+    await site.edit("sync", target=site.definition("sync")["target"])
+    if runs_without:
+        await site.visit(NIGHTS[1])
+    await site.edit("sync", target=site.definition("sync", query=WINDOW)["target"])
+    site.received.clear()
+    await site.visit(end := NIGHTS[1 + runs_without])
+    assert _windows(site, "sync") == [(NIGHTS[1] if runs_without else triggered_at, end)]

@@ -22,6 +22,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.repeats import repeat_context
+from tocsin.domain.periods.series import find_time_before
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 
 
@@ -142,6 +143,7 @@ def _build_run(
     if checked:
         wait = ParentWait(since=now, until=now, needs=tuple(check.need for check in checked))
         context = update_context(context, wait=wait)
+    start = find_time_before(backfill.window_starts, key.time)
     salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
     return Execution(
         id=execution_id(job.id, now, salt),
@@ -159,5 +161,5 @@ def _build_run(
         retry_of=None if before is None else before.id,
         original_fire_time=key.time,
         input=None if before is None else before.input,
-        context=update_context(context, repair=backfill.repair),
+        context=update_context(context, repair=backfill.repair, period_start=start),
     )

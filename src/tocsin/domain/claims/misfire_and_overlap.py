@@ -155,12 +155,12 @@ def build_timer(job_id: str, spec: JobSpec, fire_at: Millis) -> Timer:
     )
 
 
-def may_skip_fires(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis) -> bool:
+def may_skip_fires(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis, exact: bool) -> bool:
     """Whether a job is so overdue that some of its fire times may be skipped.
 
     Only then does the caller need to load the fire times that already have executions.
     """
-    if spec.applied_overlap is not _ALLOW:
+    if exact and spec.applied_overlap is not _ALLOW:
         return now - fire_at >= SECOND  # No two fire times are closer.
     grace = spec.misfire.grace
     return now - due > (MIN_GRACE if grace is None else grace)
@@ -190,7 +190,7 @@ def _plan_single_fire(
     grace = spec.misfire.grace
     if window.now - due > max(0, MIN_GRACE if grace is None else grace):
         return None
-    schedule, lane, exact = spec.schedule, timer.lane, spec.claim_when_due
+    schedule, lane, exact = spec.schedule, timer.lane, timer.exact
     fire_at, job_id = timer.fire_at, job.id
     if fire_at == job.skipped_fire_at:
         return None

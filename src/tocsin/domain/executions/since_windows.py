@@ -43,17 +43,20 @@ def _window_start(execution: Execution, schedule: Schedule, covered_until: Milli
     end = execution.logical_time
     if covered_until < end:
         return covered_until
+    if execution.context is not None and execution.context.period_start is not None:
+        return execution.context.period_start
     # A later window has passed this period: before its parents had done it, or a user repeats it.
     is_late = execution.original_fire_time is not None or execution.parent_wait is not None
     return period_start(schedule, end) if is_late else end
 
 
-def first_window_start(job: Job, expired_before: Millis) -> Millis:
+def first_window_start(job: Job, expired_before: Millis, has_run: bool) -> Millis:
     """Return the last scheduled time up to a job's creation, which is where a backfill ends.
 
-    An ``at_most_once`` job also leaves out the times whose history has expired.
+    The times whose history has expired are left out too, if they may be done: the job ``has_run``
+    to a result, or an ``at_most_once`` call may have ended without one.
     """
-    unknown = expired_before if job.spec.delivery is DeliveryMode.AT_MOST_ONCE else 0
+    unknown = expired_before if has_run or job.spec.delivery is DeliveryMode.AT_MOST_ONCE else 0
     found = _time_before(job.spec.schedule, max(job.created_at + 1, unknown))
     return job.created_at if found is None else found
 

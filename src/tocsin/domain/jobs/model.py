@@ -109,24 +109,20 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     def claim_when_due(self) -> bool:
         """Whether executions may be claimed only when they can start, instead of in advance.
 
-        True if the job restricts overlap, uses at-most-once delivery, or has a pool or parents.
+        True with a restricted overlap, at-most-once delivery, a pool, parents or windows.
         """
         return (
             self.overlap is not _ALLOW
             or self.delivery is _AT_MOST_ONCE
             or self.pool is not None
             or bool(self.after)
+            or self.target.uses_since
         )
 
     @property
     def applied_overlap(self) -> Overlap:
-        """The overlap policy in effect.
-
-        Concurrent runs have nested windows. So they queue if they may be released together by
-        their parents, or must repeat nothing.
-        """
-        is_serial = self.overlap is _ALLOW and (self.after or self.delivery is _AT_MOST_ONCE)
-        return Overlap.QUEUE if is_serial and self.target.uses_since else self.overlap
+        """The overlap policy in effect. Concurrent windows would be nested, so they queue."""
+        return Overlap.QUEUE if self.overlap is _ALLOW and self.target.uses_since else self.overlap
 
     @property
     def execution_overlap(self) -> Overlap:

@@ -38,17 +38,19 @@ def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Exec
 
 
 def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Millis) -> Millis:
-    """Return where a job's first window begins: at its newest done or uncertain scheduled time.
+    """Return where a job's first window begins: at its newest done or uncertain period.
 
+    A triggered period counts only if it had a window, before ``{{ since }}`` was removed.
     ``floor`` is the earliest start, which limits the search.
     """
     keys, _ = reader.find_keys(job, floor + 1, before - 1, limit=MAX_SEARCHED)
-    periods = reader.load_periods(job, [key for key in keys if key.is_regular]).values()
+    periods = reader.load_periods(job, [key for key in keys if not key.variant]).values()
     covered = (
         period.key.time
         for period in periods
         if period.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
         and period.decided_by in period.runs  # A later window may be from a wrong clock.
+        and (period.key.is_regular or any(map(find_window, period.runs)))
     )
     return max([floor, *covered])
 
@@ -65,11 +67,14 @@ def find_repeat_start(
     is_undone = period.state in {PeriodState.UNCERTAIN, PeriodState.OPEN}
     if not is_undone or call is None or (window := find_window(call)) is None:
         return None
-    for earlier in reversed(_load_periods_between(reader, job, window[0], rerun.logical_time)):
-        is_other_period = earlier.key.is_regular and rerun.retry_of is None
+    is_single = rerun.retry_of is None
+    fixed = (rerun.context or NO_CONTEXT).period_start if is_single else None
+    start = max(window[0], fixed or 0)
+    for earlier in reversed(_load_periods_between(reader, job, start, rerun.logical_time)):
+        is_other_period = is_single and fixed is None and earlier.key.is_regular
         if is_other_period or _is_taken_from(call, earlier):
             return earlier.key.time
-    return window[0]
+    return start
 
 
 def _is_taken_from(call: Execution, period: Period) -> bool:

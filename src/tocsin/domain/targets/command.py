@@ -201,7 +201,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     @property
     @override
     def overlaps_per_worker(self) -> bool:
-        return self.all_runners
+        return self.all_runners and not self.uses_since  # All runners share one window.
 
     @property
     @override

@@ -37,6 +37,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.expected_releases import load_expected_releases
 from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.since_windows import begin_windows
 from tocsin.store.sql.executions.store import WITHOUT_BODIES
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import READ_JOB, write_cancellations
@@ -115,6 +116,8 @@ class SqlBackfills(StoreBase, BackfillStore):
                 if other.running:
                     return other
         write_backfills(conn, [backfill, *downstream])
+        windowed = [one.job_id for one in (backfill, *downstream) if one.window_starts]
+        begin_windows(tx, windowed, backfill.created_at)
         store_request(conn, None if taken else request)
         write_audit(conn, self._statements, audit)
         tx.alerts.wake = True

@@ -41,7 +41,7 @@ from tocsin.store.sql.common.statements import DueTimer
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_waiting_run
 from tocsin.store.sql.executions.finished_runs import record_outcomes
-from tocsin.store.sql.executions.since_windows import bind_claims
+from tocsin.store.sql.executions.since_windows import bind_claims, find_windowed
 from tocsin.store.sql.executions.unfinished import (
     existing_execution_ids,
     load_planned_fire_times,
@@ -83,6 +83,8 @@ class ClaimTransaction:
         self._left = {False: request.ahead_limit, True: request.exact_limit}
         self._kinds = [exact for exact, limit in self._left.items() if limit > 0]
         self._jobs: dict[str, Job] = {}
+        self._windowed: set[str] = set()
+        """The jobs with ``{{ since }}``. Their timers may not be exact, if format 4 wrote them."""
         self._budget = DefinitionBudget(tx.conn, tx.statements, tx.cache, request)
         self._retry_at: Millis | None = None
         self._lost_jobs: set[str] = set()
@@ -101,7 +103,7 @@ class ClaimTransaction:
         self._completed: list[str] = []
         # Pending writes.
         self._taken: dict[str, Claim] = {}
-        self._planned: list[tuple[FirePlan, Job, Timer, Millis]] = []
+        self._planned: list[tuple[FirePlan, Job, bool, Millis]] = []
         self._waiters: list[Claim] = []
         self._inherited_places: dict[str, QueuePlace] = {}
         self._broken_timers: list[str] = []
@@ -144,7 +146,7 @@ class ClaimTransaction:
         if (retry_at := now + 1 if self._children and self._more else self._retry_at) is not None:
             due = due._replace(exact=min(retry_at, due.exact or retry_at))
         return ClaimResult(
-            claims=bind_claims(self._tx, claims, now),
+            claims=bind_claims(self._tx, claims, self._windowed, now),
             closed=ended,
             completed=self._completed,
             more=self._more,
@@ -170,6 +172,7 @@ class ClaimTransaction:
         if request.exact_limit > 0:
             admission.admit(limit - len(admission.claims))
         self._claims += admission.claims
+        self._windowed.update(find_windowed(claim.job for claim in admission.claims))
         self._closed += admission.cancelled
         if self._waiters and self._more:
             admission.wake_at = (
@@ -194,6 +197,7 @@ class ClaimTransaction:
         if not timers and not rows:
             return []
         self._lost_jobs = {row[1] for row in rows if row[EXECUTION_WIDTH] is None}
+        self._windowed.update(find_windowed(self._jobs.values()))
         self._live = self._count_unfinished_executions(timers)
         planned = load_planned_fire_times(conn, statements, timers, self._jobs, now=request.now)
         for job_id, fire_times in planned.items():
@@ -237,7 +241,8 @@ class ClaimTransaction:
     ) -> dict[str, LiveCounts]:
         exclusive, replacing = [], []
         for exact, timer in timers:
-            job = self._jobs.get(timer[0]) if exact else None  # Any other job allows overlap.
+            # Any other job allows overlap.
+            job = self._jobs.get(timer[0]) if exact or timer[0] in self._windowed else None
             if job is not None and job.spec.applied_overlap is not _ALLOW:
                 exclusive.append(job.id)
                 if job.spec.execution_overlap is Overlap.REPLACE:
@@ -335,7 +340,8 @@ class ClaimTransaction:
             if due_at > fire_at + schedule.jitter:
                 # The timer was postponed after a planning failure.
                 due_at = schedule.due(fire_at, job_id)
-            timer = Timer(job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=exact)
+            is_exact = exact or job_id in self._windowed
+            timer = Timer(job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=is_exact)
             plan = self._plan(
                 job,
                 timer,
@@ -364,9 +370,9 @@ class ClaimTransaction:
             self._examined += row.skipped_count or 1
             capacity -= row.state is _CLAIMED
         self._left[exact] = capacity
-        if exact and job.spec.applied_overlap is _QUEUE:
+        if is_exact and job.spec.applied_overlap is _QUEUE:
             self._planned_queues.add(job_id)
-        self._planned.append((plan, job, timer, until))
+        self._planned.append((plan, job, exact, until))
         return True
 
     def _has_new_executions(self, plan: FirePlan) -> bool:
@@ -420,11 +426,11 @@ class ClaimTransaction:
         )
         moves: list[tuple[Timer, Millis]] = []
         ends: list[str] = []
-        for plan, job, timer, until in planned:
+        for plan, job, exact, until in planned:
             for row in plan.executions:
                 if existed and row.id in existed:
                     if row.state is _CLAIMED:
-                        self._left[timer.exact] += 1
+                        self._left[exact] += 1
                         self._capacity_released = True
                 elif row.state is _CLAIMED:
                     self._claims.append(Claim(execution=row, job=job))

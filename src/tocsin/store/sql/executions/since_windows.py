@@ -1,24 +1,29 @@
 """Storage of the parameters and windows of runs: see ``domain.executions.since_windows``."""
 
-from collections.abc import Sequence
+from collections.abc import Container, Iterable, Sequence
+from contextlib import suppress
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, select, update
+from sqlalchemy import Connection, bindparam, delete, select, update
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import context_to_text, update_context
 from tocsin.domain.executions.since_windows import bind_context, find_window, first_window_start
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.domain.periods.windows import bind_covered_periods, find_first_start, find_repeat_start
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.rows import UNREADABLE
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
+from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.tables import health
 from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.periods.evidence import load_periods
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -39,6 +44,7 @@ _LAST_SUCCESS = (
     .order_by(_run.id.desc())
     .limit(1)
 )
+_HAS_RESULT = select(health.c.job_id).where(health.c.job_id == bindparam("job"))
 _SET_CONTEXT = (
     update(executions).where(_run.id == bindparam("run")).values(context=bindparam("text"))
 )
@@ -53,9 +59,20 @@ _ADVANCE = (
 )
 
 
-def bind_claims(tx: Transaction, claims: list[Claim], now: Millis) -> list[Claim]:
+def find_windowed(candidates: Iterable[Job]) -> list[str]:
+    """Return the ids of the jobs whose runs have windows."""
+    return [job.id for job in candidates if job.spec.target.uses_since]
+
+
+def bind_claims(
+    tx: Transaction, claims: list[Claim], windowed_ids: Container[str], now: Millis
+) -> list[Claim]:
     """Store the parameters and windows of executions that were just claimed, and return them."""
-    windowed = {claim.job.id: claim for claim in claims if claim.job.spec.target.uses_since}
+    windowed = {
+        claim.job.id: (claim.job, claim.execution.fire_time)
+        for claim in claims
+        if claim.job.id in windowed_ids
+    }
     if not windowed and not any(claim.job.spec.params for claim in claims):
         return claims
     conn, reader = tx.conn, read_periods_in(tx, now)
@@ -88,23 +105,38 @@ def _bind_repeat(conn: Connection, reader: PeriodReader, rerun: Execution, job: 
     return replace(rerun, context=update_context(rerun.context, since=since))
 
 
+def begin_windows(tx: Transaction, job_ids: Sequence[str], now: Millis) -> None:
+    """Fix where the first windows of jobs begin, so that a later schedule does not move it."""
+    if job_ids:
+        found = load_outlines(tx.conn, tx.cache, job_ids).values()
+        _load_covered(tx.conn, read_periods_in(tx, now), {job.id: (job, now) for job in found})
+
+
+def restart_windows(conn: Connection, job: Job, old_spec: str) -> None:
+    """Begin with a first window if an edit adds ``{{ since }}``, which the job may have had."""
+    if job.spec.target.uses_since:
+        with suppress(*UNREADABLE):
+            if not spec_from_json(parse_outline(old_spec)).target.uses_since:
+                conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
+
+
 def _load_covered(
-    conn: Connection, reader: PeriodReader, claims: dict[str, Claim]
+    conn: Connection, reader: PeriodReader, wanted: dict[str, tuple[Job, Millis]]
 ) -> dict[str, Millis]:
-    """Return how far each job is covered: at first, to its newest done or uncertain period."""
+    """Return how far each job is covered: at first, to its last done period before a time."""
     covered: dict[str, Millis] = {
         row.job_id: row.covered_until
-        for ids in sorted_chunks(claims)
+        for ids in sorted_chunks(wanted)
         for row in conn.execute(_COVERED, {"ids": ids})
     }
-    new = sorted(claims.keys() - covered.keys())
+    new = sorted(wanted.keys() - covered.keys())
     for job_id in new:
-        claim = claims[job_id]
-        before = min_id_at_time(claim.execution.fire_time)
-        last = conn.scalar(_LAST_SUCCESS, {"job": job_id, "before": before})
+        job, before = wanted[job_id]
+        last = conn.scalar(_LAST_SUCCESS, {"job": job_id, "before": min_id_at_time(before)})
         if last is None:
-            last = first_window_start(claim.job, load_successes_since(conn, job_id))
-        covered[job_id] = find_first_start(reader, claim.job, last, claim.execution.fire_time)
+            has_run = conn.scalar(_HAS_RESULT, {"job": job_id}) is not None
+            last = first_window_start(job, load_successes_since(conn, job_id), has_run)
+        covered[job_id] = find_first_start(reader, job, last, before)
     insert_new_rows(
         conn, job_windows, [{"job_id": one, "covered_until": covered[one]} for one in new]
     )

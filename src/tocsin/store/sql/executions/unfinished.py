@@ -125,10 +125,10 @@ def load_planned_fire_times(
     """For each job late enough to skip runs, return the fire times that have an execution."""
     late = {
         job_id: fire_at
-        for _, (job_id, fire_at, due_at, _, _) in timers
+        for exact, (job_id, fire_at, due_at, _, _) in timers
         if due_at <= now
         and job_id in jobs
-        and may_skip_fires(jobs[job_id].spec, fire_at, due_at, now)
+        and may_skip_fires(jobs[job_id].spec, fire_at, due_at, now, exact)
     }
     found: dict[str, list[Millis]] = {}
     if late:

@@ -72,6 +72,7 @@ from tocsin.store.sql.executions.job_changes import (
     cancel_waiting_executions,
     revise_waiting_executions,
 )
+from tocsin.store.sql.executions.since_windows import restart_windows
 from tocsin.store.sql.executions.unfinished import READ_JOB, last_planned_fire
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.bookkeeping import (
@@ -323,6 +324,7 @@ class SqlJobs(SqlLargeWrites, JobStore):
         if closing:
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
+        restart_windows(conn, job, old.spec)
         record_outcomes(tx, ended)
         self._signal_job_change(tx, job, status, now, audit)
         note_job_change(tx, job, old.name, old.spec, now)
