@@ -288,3 +288,16 @@ async def test_an_offline_host_and_scheduled_runs_do_not_hold_up_queued_triggers
             started.append(offered[0].partition(".")[0])
         await quick.advance(5 * SECOND)
     assert [run for run in started if run in triggers] == triggers
+
+
+async def test_an_edit_to_all_runners_opens_only_a_part_of_a_long_queue(quick, monkeypatch):
+    monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_OPEN_RUNS", 2)
+    runner = await quick.runner("a")
+    await quick.job({}, overlap="queue")
+    executions = [await quick.trigger() for _ in range(6)]
+    path = f"{JOBS}/{(await quick.get(executions[0]))['job_id']}"
+    await quick.api.ask("PATCH", path, json={"target": {"all_runners": True}})
+    await quick.fire()
+    await runner.poll()
+    states = [(await quick.outcome(one))[0] for one in executions]
+    assert sorted(states) == ["claimed"] * 3 + ["pending"] * 3

@@ -250,3 +250,17 @@ async def test_a_window_that_is_removed_and_added_again_repeats_nothing(site, ru
     site.received.clear()
     await site.visit(end := NIGHTS[1 + runs_without])
     assert _windows(site, "sync") == [(NIGHTS[1] if runs_without else triggered_at, end)]
+
+
+@story
+async def test_a_new_schedule_does_not_change_the_windows_of_a_repair(site):
+    await site.go("01-15T12:00")
+    await site.add_job("load", NIGHTLY, query=WINDOW)
+    await site.add_job("sync", after=["load"])
+    site.failures["sync"] = 3
+    await site.backfill("sync", NIGHTS[0], NIGHTS[2])
+    site.slow.add("load")
+    await site.repair("sync")
+    await site.edit("load", schedule={"cron": "0 * * * *"})
+    await asyncio.sleep(5 * STEP)
+    assert _windows(site, "load") == list(pairwise(["01-11T01:00", *NIGHTS]))

@@ -143,7 +143,7 @@ def _build_run(
     if checked:
         wait = ParentWait(since=now, until=now, needs=tuple(check.need for check in checked))
         context = update_context(context, wait=wait)
-    start = find_time_before(backfill.window_starts, key.time)
+    start = None if key.trigger_id else find_time_before(backfill.window_starts, key.time)
     salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
     return Execution(
         id=execution_id(job.id, now, salt),

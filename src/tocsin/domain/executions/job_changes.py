@@ -13,6 +13,7 @@ from tocsin.domain.claims.misfire_and_overlap import (
     is_droppable,
     is_for_scheduled_time,
 )
+from tocsin.domain.claims.queue_limits import count_free_places
 from tocsin.domain.executions.after_attempt import cancellation_reason, mark_pending
 from tocsin.domain.executions.model import (
     Execution,
@@ -85,7 +86,9 @@ def _apply_overlap(
         elif one.id in skippable and decision.state is State.SKIPPED:
             yield close_execution(one, State.SKIPPED, decision.reason, now)
         elif overlap is Overlap.ALLOW:
-            yield replace(one, queued=False)
+            waits = spec.applied_overlap is Overlap.QUEUE and count_free_places(live) <= 0
+            running += 1
+            yield replace(one, queued=waits and one.queued)
         elif running:
             queued += 1
             triggered += not scheduled
