@@ -9,8 +9,8 @@ import pytest
 
 from tests.support.manual_clock import manual_clock, until
 from tests.support.process import resident_bytes
-from tocsin.api.jobs import interpreter_tuning
-from tocsin.api.jobs.interpreter_tuning import SWITCH_INTERVAL, tune_for_batch
+from tocsin.api.http import interpreter_tuning
+from tocsin.api.http.interpreter_tuning import SWITCH_INTERVAL, tune_for_batch
 from tocsin.services.common import heap
 
 

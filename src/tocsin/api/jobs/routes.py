@@ -9,6 +9,7 @@ from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import is_ndjson, mark_body_read, read_json
 from tocsin.api.http.conditional_requests import is_create_only, parse_if_match, prefers_minimal
+from tocsin.api.http.interpreter_tuning import tune_for_batch
 from tocsin.api.http.lenient_body import read_lenient
 from tocsin.api.http.notes import note_docs, read_note, select_note
 from tocsin.api.http.openapi import (
@@ -30,7 +31,6 @@ from tocsin.api.http.warnings import ignore_fields, warn
 from tocsin.api.http.workers import read_batch
 from tocsin.api.jobs.examples import BATCH, JOB, PATCH, PAUSE
 from tocsin.api.jobs.hidden_parents import concealed_response
-from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.render import job_json
 from tocsin.api.jobs.responses import batch_response, job_response
 from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage

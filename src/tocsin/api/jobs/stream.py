@@ -21,10 +21,10 @@ from tocsin.api.http.error_responses import (
     handle_exception,
     problem_response,
 )
+from tocsin.api.http.interpreter_tuning import tune_for_batch
 from tocsin.api.http.lines import LineSplitter
 from tocsin.api.http.openapi import NDJSON
 from tocsin.api.http.routing import reauthorize
-from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.stream_results import render_created_line
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput, StoreError

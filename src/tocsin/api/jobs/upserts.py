@@ -6,10 +6,10 @@ from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import parse_json
+from tocsin.api.http.interpreter_tuning import tune_for_batch
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.workers import read_batch, respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
-from tocsin.api.jobs.interpreter_tuning import tune_for_batch
 from tocsin.api.jobs.routes import PREFIX
 from tocsin.api.jobs.upsert_responses import EXAMPLE, JobPutsOut, bulk_upsert_response
 from tocsin.domain.access.permissions import Action

@@ -18,7 +18,7 @@ import httpx
 from pydantic import ValidationError
 from starlette.types import ASGIApp
 
-from tocsin.api.jobs.interpreter_tuning import disable_batch_tuning
+from tocsin.api.http.interpreter_tuning import disable_batch_tuning
 from tocsin.client import AsyncClient, Client, TocsinError
 from tocsin.client.found import find_server
 from tocsin.client.reporting import embedded_clients
