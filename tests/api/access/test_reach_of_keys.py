@@ -47,6 +47,9 @@ KEYS = {
     "namespace": {"role": "admin", "namespace": "shop"},
 }
 
+BESIDES_JOBS = ["monitors/hidden-feed", "calendars/days", "pools/db"]
+"""What a key cannot change if it is limited to some jobs."""
+
 ENDLESS = ("get", f"{API}/events")
 
 
@@ -92,6 +95,11 @@ async def load_definitions(chains):
     return {job.id: job for job in stored.values()}
 
 
+async def load_definition(chains, path):
+    found = await chains.api.get(f"{API}/{path}")
+    return found["version"], found["updated_at"]
+
+
 async def list_hidden_runs(chains):
     await chains.run_everything()
     runs = (await chains.api.get(EXECUTIONS, limit=500))["items"]
@@ -111,13 +119,16 @@ async def test_no_route_changes_or_starts_a_job_beyond_the_key(chains, key):
         for job in (await load_definitions(chains)).values()
         if job.name.startswith("hidden-") or (job.spec.managed_by and key != "runner")
     }
-    accepted = 0
+    await chains.put("monitors/hidden-feed", {"schedule": LOAD["schedule"]})
+    others = [] if key in {"editor", "admin action"} else BESIDES_JOBS
+    before, accepted = [await load_definition(chains, path) for path in others], 0
     async for method, url, body in list_requests(chains, reading=False):
         chains.server.watch.now += 60  # Or a runner's key would count as guessing.
         response = await client.request(method, url, json=body)
         request = f"{method} {url} {body}: {response.status_code} {response.text[:300]}"
         assert response.status_code < 500 or "cluster" in url or "doctor" in url, request
         assert await chains.api.store.get_jobs(list(hidden)) == hidden, request
+        assert [await load_definition(chains, path) for path in others] == before, request
         accepted += response.is_success
         if key not in {"editor", "admin action"}:  # These are not limited to some jobs.
             assert "hidden-" not in f"{response.headers} {response.text}", request
