@@ -12,6 +12,7 @@ import socket
 from collections.abc import Callable, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
+from functools import partial
 from threading import Lock, Timer
 from typing import Any, TypeVar
 
@@ -185,6 +186,7 @@ class PostgresDatabase:
         """The connection of urgent writes, on which their statements are already planned."""
         self._is_aborted = False
         self._lock = Lock()
+        self._bulk_turn = asyncio.Lock()
         self._threads: dict[str, ThreadPoolExecutor] = {}
 
     async def open(self) -> None:
@@ -221,9 +223,11 @@ class PostgresDatabase:
 
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction; each ``kind`` of write but ``bulk`` has its own threads."""
-        pool = "user" if kind == "bulk" else kind
-        done = self._run(pool, lambda: self._write_with_retries(work, kind == "urgent"))
-        return await (done if kind == "bulk" else with_priority(done))
+        run = partial(self._write_with_retries, work, kind == "urgent")
+        if kind != "bulk":
+            return await with_priority(self._run(kind, run))
+        async with self._bulk_turn:  # A ping then waits for the locks of at most one.
+            return await self._run("user", run)
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
