@@ -10,7 +10,7 @@ MIN_HOLD = 1.0
 """Seconds for which a copy counts at least, so that the limits also bound the decoding."""
 
 SLOW_SIZE = 1 << 20
-SLOW_BYTES_PER_SECOND = 16 << 20
+SLOW_BYTES_PER_SECOND = 8 << 20
 """Decoding such a definition stops all threads for up to 20 ms, so a rest follows each."""
 
 

@@ -142,7 +142,7 @@ async def test_namespaces_rest_in_turn_after_the_largest_definitions(store):
         assert [each.job.name for each in claimed.claims] == [name]
         held.add(claimed, 0)
     assert claimed.wake_at < NOW + SECOND
-    assert [held.find_resting(now) for now in (0.1, 0.2, 0.3)] == [{"a", "b"}, {"b"}, set()]
+    assert [held.find_resting(now) for now in (0.2, 0.4, 0.6)] == [{"a", "b"}, {"b"}, set()]
     assert await started(store) == ["a2"]
 
 
