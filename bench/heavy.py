@@ -86,8 +86,10 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
     figures.add("peak memory with workers (VmHWM, no cgroup)", "MiB", observer.peak / MIB)
     for name, span in spans.items():
         figures.add(f"{name}: lateness p99", "ms", percentile(lateness[name], 0.99))
-        for measure in ("ping", "held"):
-            figures.add(f"{name}: {measure} max", "ms", max(observer.during(measure, span)))
+        responses = [*observer.during("ping", span), *observer.during("list", span)]
+        figures.add(f"{name}: ping and list p99", "ms", percentile(responses, 0.99))
+        figures.add(f"{name}: ping and list max", "ms", max(responses))
+        figures.add(f"{name}: held max", "ms", max(observer.during("held", span)))
 
 
 def _send_phase(
