@@ -8,10 +8,11 @@ awaited, long work rests for most of the time.
 import asyncio
 import threading
 import time
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator
 from concurrent.futures import Executor
 from time import perf_counter
 from typing import TypeVar
+from weakref import WeakValueDictionary
 
 T = TypeVar("T")
 
@@ -31,6 +32,8 @@ _awaited: set[object] = set()
 """The transactions that long work gives way to."""
 
 _queued_reads: set[object] = set()
+
+_turns: WeakValueDictionary[object, asyncio.Lock] = WeakValueDictionary()
 
 
 class Pacer:
@@ -121,7 +124,7 @@ class _Thread(threading.local):
 _thread = _Thread()
 
 
-async def run_paced(threads: Executor, work: Callable[[], T], *, is_read: bool = False) -> T:
+async def run_paced(threads: Executor | None, work: Callable[[], T], *, is_read: bool = False) -> T:
     """Run work in a thread, where it can ``give_way``."""
     pacer = _ThreadPacer()
     if is_read:
@@ -130,6 +133,20 @@ async def run_paced(threads: Executor, work: Callable[[], T], *, is_read: bool =
         return await asyncio.get_running_loop().run_in_executor(threads, pacer.run, work)
     finally:
         _queued_reads.discard(pacer)
+
+
+async def run_aside(namespace: str, work: Callable[[], T]) -> T:
+    """Run a slow stage of a request in a paced thread. A namespace uses one thread at a time."""
+    turn = _turns.setdefault((asyncio.get_running_loop(), namespace), asyncio.Lock())
+    async with turn:
+        return await run_paced(None, work)
+
+
+def giving_way(items: Iterable[T]) -> Iterator[T]:
+    """Yield items, and ``give_way`` in between."""
+    for item in items:
+        give_way()
+        yield item
 
 
 def give_way() -> None:

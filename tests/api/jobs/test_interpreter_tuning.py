@@ -4,6 +4,7 @@ import gc
 import os
 import sys
 import threading
+import weakref
 
 import pytest
 
@@ -23,6 +24,22 @@ async def test_garbage_collection_pauses_during_a_batch() -> None:
         assert sys.getswitchinterval() == pytest.approx(SWITCH_INTERVAL)
     assert gc.isenabled()
     assert sys.getswitchinterval() == pytest.approx(usual)
+
+
+async def test_overlapping_batches_do_not_prevent_collection(monkeypatch):
+    class Cycle:
+        def __init__(self):
+            self.itself = self
+
+    with tune_for_batch():
+        garbage = weakref.ref(Cycle())
+        with tune_for_batch():
+            pass
+        assert garbage() is not None
+        monkeypatch.setattr(interpreter_tuning, "MAX_PAUSE", 0)
+        with tune_for_batch():
+            pass
+        assert garbage() is None
 
 
 async def test_an_error_resumes_garbage_collection() -> None:

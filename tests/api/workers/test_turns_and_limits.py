@@ -1,7 +1,10 @@
 """Heavy requests run in workers, which take turns and have limits."""
 
 import asyncio
+import gc
 import itertools
+import threading
+from functools import partial
 
 import orjson
 import pytest
@@ -13,6 +16,7 @@ from tocsin.domain.access.audit import Actor
 from tocsin.domain.errors import CapacityExceeded
 from tocsin.node.options import worker_limits
 from tocsin.node.settings import Settings
+from tocsin.pacing import run_aside
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resources.configuration_handlers import PoolHandler
 from tocsin.services.workers import pool
@@ -55,6 +59,7 @@ def namespace(name):
         ("POST", "jobs:compare", {"jobs": [job("a")]}),
         ("POST", "jobs:rehearse", {"jobs": [job("a")]}),
         ("GET", "timeline/year", None),
+        ("POST", "import:preview", {"text": "0 1 * * * true"}),
         ("POST", "calendars/a/rehearse", {}),
         ("POST", "calendars/a/refresh", None),
         ("PUT", "calendars/a", {"import_text": "2027-01-04"}),
@@ -75,6 +80,36 @@ async def test_a_namespace_with_many_requests_does_not_make_another_wait(api):
     await api.ask("POST", f"{API}/apply", content=FILE, headers=namespace("other"))
     assert [upload.has_turn.is_set() for upload in uploads] == [True, False, False]
     assert [(await upload.finish()).status_code for upload in uploads] == [200] * 3
+
+
+@pytest.mark.parametrize(("jobs", "status"), [([job("a")], 201), ([], 422)])
+async def test_a_slow_upload_of_a_batch_does_not_pause_garbage_collection(api, jobs, status):
+    collects = []
+
+    async def body():
+        for _ in range(4):
+            yield b" " * MIB
+            collects.append(gc.isenabled())
+        yield orjson.dumps({"jobs": jobs})
+
+    headers = {"Content-Type": "application/json"}
+    await api.ask("POST", f"{JOBS}:batch", content=body(), headers=headers, status=status)
+    assert [*collects, gc.isenabled()] == [True] * 5
+
+
+async def test_a_namespace_runs_one_slow_stage_at_a_time_beside_other_namespaces():
+    release, started = threading.Event(), []
+
+    def stage(name):
+        started.append(name)
+        assert name == "other" or release.wait(30)
+
+    busy = [asyncio.create_task(run_aside("busy", partial(stage, "busy"))) for _ in range(50)]
+    await run_aside("other", partial(stage, "other"))
+    waiting = started.count("busy")
+    release.set()
+    await asyncio.gather(*busy)
+    assert waiting <= 1
 
 
 async def test_namespaces_and_their_callers_take_turns(monkeypatch):

@@ -28,7 +28,7 @@ from tocsin.domain.calendars.model import (
 )
 from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
-from tocsin.pacing import cooperatively
+from tocsin.pacing import giving_way, run_aside
 from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
 from tocsin.services.common.scope import CallerScope
@@ -97,7 +97,7 @@ def _content_json(calendar: Calendar) -> dict[str, Any]:
         "closed_weekdays": format_weekend(calendar.open_days.weekend),
         "days": [
             {"date": format_day(day), "open": is_open, "name": name}
-            for day, (is_open, name) in sorted(calendar.listed_days().items())
+            for day, (is_open, name) in giving_way(sorted(calendar.listed_days().items()))
         ],
         "known_until": None if last is None else format_day(last),
         "library": None if calendar.holidays is None else calendar.holidays.library,
@@ -119,17 +119,18 @@ def _change_json(change: CalendarChange) -> dict[str, Any]:
     }
 
 
+def _calendar_json(document: Document) -> dict[str, Any]:
+    return {
+        "name": document.name,
+        **_content_json(calendar_from_json(document.data)),
+        "version": document.version,
+        "created_at": format_instant(document.created_at),
+        "updated_at": format_instant(document.updated_at),
+    }
+
+
 async def _render(documents: Sequence[Document]) -> list[dict[str, Any]]:
-    return [
-        {
-            "name": one.name,
-            **_content_json(calendar_from_json(one.data)),
-            "version": one.version,
-            "created_at": format_instant(one.created_at),
-            "updated_at": format_instant(one.updated_at),
-        }
-        async for one in cooperatively(documents)
-    ]
+    return [await run_aside(one.namespace, partial(_calendar_json, one)) for one in documents]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:

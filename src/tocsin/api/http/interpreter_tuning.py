@@ -4,6 +4,7 @@ import asyncio
 import gc
 import sys
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -15,7 +16,11 @@ SWITCH_INTERVAL = 0.000_5
 TRIM_DELAY = 1.0
 """Seconds after the last batch until free memory is returned to the OS."""
 
+MAX_PAUSE = 60.0
+"""Seconds after which overlapping batches must let the collector run."""
+
 _active_batches = 0
+_collected_at = 0.0
 _embedded_nodes = 0
 _trim_timer: asyncio.TimerHandle | None = None
 _saved_interval = sys.getswitchinterval()
@@ -39,11 +44,13 @@ def tune_for_batch() -> Iterator[None]:
     A batch creates many objects but no cycles, so collections would waste a third of its time. The
     shorter interval lets the store's thread get the GIL and write while the next batch is
     validated. Freed memory is returned to the OS shortly after the last batch.
+
+    Do the work in a function, so that its objects are freed before collection resumes.
     """
-    global _active_batches, _saved_interval, _trim_timer  # noqa: PLW0603  # there is one of each per process
+    global _active_batches, _collected_at, _saved_interval, _trim_timer  # noqa: PLW0603  # one per process
     collects = gc.isenabled()
     if _active_batches == 0:
-        _saved_interval = sys.getswitchinterval()
+        _saved_interval, _collected_at = sys.getswitchinterval(), time.monotonic()
         if _embedded_nodes or not collects:
             yield  # embedded, or collection was already disabled
             return
@@ -60,6 +67,9 @@ def tune_for_batch() -> Iterator[None]:
             gc.enable()
             sys.setswitchinterval(_saved_interval)
             _trim_timer = asyncio.get_running_loop().call_later(TRIM_DELAY, _trim_in_background)
+        elif time.monotonic() - _collected_at >= MAX_PAUSE:
+            gc.collect(0)
+            _collected_at = time.monotonic()
 
 
 def _trim_in_background() -> None:

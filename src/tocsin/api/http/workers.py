@@ -1,7 +1,7 @@
 """Responses that a worker process builds, from parsing the body to serializing the result."""
 
 from collections.abc import AsyncIterator, Callable, Coroutine
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 from functools import partial
 from typing import Any, TypeAlias
 
@@ -12,8 +12,10 @@ from starlette.responses import Response
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import RAISE_LIMIT, SMALL_BODY, is_quick_to_parse, parse_json, stream_json
+from tocsin.api.http.interpreter_tuning import tune_for_batch
 from tocsin.api.http.responses import json_response
 from tocsin.domain.errors import InvalidInput
+from tocsin.pacing import Pacer
 from tocsin.services.workers.workspace import Workspace, run_in_turn, run_in_worker
 
 MAX_BATCH_ITEM = 3 * 1_048_576
@@ -45,7 +47,8 @@ async def respond_from_worker(
 async def read_batch(context: ApiContext, request: Request) -> AsyncIterator[Any]:
     """Parse the body of a batch of jobs, which the node then validates and saves.
 
-    A worker parses a large one, and the caller keeps the turn until the block ends.
+    A worker parses a large one, and the caller keeps the turn until the block ends. The block is
+    subject to ``tune_for_batch``.
     """
     chunks = stream_json(request, context.body_limits.batch)
     first: list[bytes] = []
@@ -54,16 +57,35 @@ async def read_batch(context: ApiContext, request: Request) -> AsyncIterator[Any
         first.append(chunk)
         size += len(chunk)
     if size <= SMALL_BODY and is_quick_to_parse(raw := b"".join(first)):
-        yield parse_json(raw)
+        with tune_for_batch():
+            yield parse_json(raw)
         return
     services, scope = context.services, get_caller_scope(request)
     async with services.workers.turn(scope) as turn:
-        data = await run_in_turn(turn, services, scope, _parse_batch, _prepend(first, chunks))
-        turn.hand_over()
-        yield data
+        with ExitStack() as tuning:
+
+            async def upload() -> AsyncIterator[bytes]:
+                async for chunk in _prepend(first, chunks):
+                    yield chunk
+                tuning.enter_context(tune_for_batch())  # Not before: the client may be slow.
+
+            data = await run_in_turn(turn, services, scope, _parse_batch, upload())
+            turn.hand_over()
+            try:
+                yield data
+            finally:
+                await _release(data["jobs"])
 
 
-async def _parse_batch(workspace: Workspace) -> object:
+async def _release(items: list[object]) -> None:
+    """Empty a list in steps: freeing millions of objects at once would stop the node."""
+    pacer = Pacer()
+    while items:
+        items.pop()
+        await pacer.pause_if_due()
+
+
+async def _parse_batch(workspace: Workspace) -> Any:
     data = parse_json(workspace.read_body())
     for index, item in enumerate(workspace.services.jobs.read_batch_items(data)):
         try:

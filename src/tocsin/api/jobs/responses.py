@@ -1,6 +1,5 @@
 """HTTP responses for jobs."""
 
-import asyncio
 from collections.abc import Mapping
 
 import orjson
@@ -10,15 +9,12 @@ from starlette.responses import Response
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.context import ApiContext
 from tocsin.api.http.conditional_requests import etag
-from tocsin.api.http.responses import JSON, replay_headers
+from tocsin.api.http.responses import JSON, join_parts, replay_headers
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import job_json
 from tocsin.pacing import cooperatively
 from tocsin.services.jobs.creation import SavedBatch
 from tocsin.store.port import JobView
-
-MAX_JOINED_ON_LOOP = 4 * 1_048_576
-"""A larger response is joined by a thread, which releases the GIL for it."""
 
 BATCH_SLICE = 20
 """Jobs serialized at once. So few stay in the CPU's cache."""
@@ -57,6 +53,4 @@ async def batch_response(
             jobs = await hidden.conceal(list(map(job_json, views)))
         parts += (b"," * (start > 0), orjson.dumps(jobs)[1:-1])
     parts.append(b"]}")
-    is_large = sum(map(len, parts)) > MAX_JOINED_ON_LOOP
-    body = await asyncio.to_thread(b"".join, parts) if is_large else b"".join(parts)
-    return Response(body, status, replay_headers(again is not None), JSON)
+    return Response(await join_parts(parts), status, replay_headers(again is not None), JSON)

@@ -9,7 +9,6 @@ from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import is_ndjson, mark_body_read, read_json
 from tocsin.api.http.conditional_requests import is_create_only, parse_if_match, prefers_minimal
-from tocsin.api.http.interpreter_tuning import tune_for_batch
 from tocsin.api.http.lenient_body import read_lenient
 from tocsin.api.http.notes import note_docs, read_note, select_note
 from tocsin.api.http.openapi import (
@@ -117,9 +116,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         if is_ndjson(request):
             return stream_response(request)
         async with read_batch(context, request) as data:
-            with tune_for_batch():
-                # A separate function, so its objects are freed before garbage collection resumes.
-                return await create_batch(request, data)
+            return await create_batch(request, data)
 
     def stream_response(request: Request) -> Response:
         mark_body_read(request)
@@ -136,7 +133,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         key = request.headers.get("idempotency-key")
         _warn_of_echoed_fields(request, data.get("jobs") if isinstance(data, dict) else None)
         saved = await scoped(request).create_batch(data, key=key)
-        data.clear()  # A large batch need not be in memory while its response is built.
         return await batch_response(context, request, saved, 201)
 
     @app.get(

@@ -6,7 +6,6 @@ from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import parse_json
-from tocsin.api.http.interpreter_tuning import tune_for_batch
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.workers import read_batch, respond_from_worker
 from tocsin.api.jobs.examples import BATCH, BATCH_PUT
@@ -43,15 +42,17 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.DEFINE)
     async def put_jobs(request: Request) -> Response:
-        jobs = context.services.jobs.with_scope(get_caller_scope(request))
         async with read_batch(context, request) as data:
-            items = jobs.read_batch_items(data)
-            with tune_for_batch():
-                outcomes = await JobUpserter(jobs).put(items)
-                for outcome in outcomes:
-                    if isinstance(outcome, CapacityExceeded):
-                        context.metrics.count_rejection(outcome.limit)
-                return await bulk_upsert_response(items, outcomes, stored=True)
+            return await put_batch(request, data)
+
+    async def put_batch(request: Request, data: object) -> Response:
+        jobs = context.services.jobs.with_scope(get_caller_scope(request))
+        items = jobs.read_batch_items(data)
+        outcomes = await JobUpserter(jobs).put(items)
+        for outcome in outcomes:
+            if isinstance(outcome, CapacityExceeded):
+                context.metrics.count_rejection(outcome.limit)
+        return await bulk_upsert_response(items, outcomes, stored=True)
 
     @app.post(
         COMPARE,

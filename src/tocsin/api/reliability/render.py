@@ -5,6 +5,8 @@ import io
 from collections.abc import Iterator
 from functools import lru_cache
 
+import orjson
+
 from tocsin.api.http.csv_cells import escape_csv_cell
 from tocsin.domain.reliability.codec import (
     COMPARED,
@@ -17,6 +19,7 @@ from tocsin.domain.reliability.codec import (
 )
 from tocsin.domain.reliability.period import format_day
 from tocsin.domain.reliability.report import ReliabilityReport, ReportStats
+from tocsin.pacing import giving_way
 
 _FIGURES = tuple(stats_by_name(ReportStats()))
 _escape_name = lru_cache(maxsize=1_024)(escape_csv_cell)
@@ -34,7 +37,10 @@ def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
             {"date": format_day(day), "figures": stats_by_name(one) if one.has_data else None}
             for day, one in report.days.items()
         ],
-        "rows": [row_json(row, period) for row in report.rows[:limit]],
+        "rows": [
+            orjson.Fragment(orjson.dumps(row_json(row, period)))  # All at once would stop the node.
+            for row in giving_way(report.rows[:limit])
+        ],
         "row_count": len(report.rows),
         "worst": [row_json(row, period) for row in report.worst],
         "slower": [row_json(row, period) for row in report.slower],
@@ -59,7 +65,7 @@ def _csv_lines_by_row(report: ReliabilityReport) -> Iterator[list[object]]:
     changes = [f"change_{name}" for name in COMPARED]
     yield ["from", "to", "kind", "namespace", "name", "tags", "deleted", *_FIGURES, *changes]
     dates = format_day(report.period.start), format_day(report.period.end - 1)
-    for row in report.rows:
+    for row in giving_way(report.rows):
         label, current = row.label, stats_by_name(row.current)
         change = stat_deltas(
             current, stats_by_name(row.previous) if row.previous.has_data else None

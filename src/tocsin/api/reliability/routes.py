@@ -1,7 +1,7 @@
 """Routes under ``/api/v1/reliability`` and ``/api/v1/digests``."""
 
-import asyncio
 from collections.abc import Sequence
+from functools import partial
 from typing import Any
 
 from fastapi import FastAPI, Request, Response
@@ -27,6 +27,7 @@ from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import format_instant
 from tocsin.domain.reliability.digest import Frequency, send_time
 from tocsin.domain.reliability.report import GroupBy, ReliabilityReport
+from tocsin.pacing import run_aside
 from tocsin.services.reliability.digests import DigestIn
 from tocsin.store.port.documents import Document, DocumentKind
 
@@ -59,8 +60,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def get_reliability(parameters: ReportParameters, request: Request) -> Response:
         report = await build_report(request, parameters, parameters.by)
-        # In a thread, because thousands of rows would delay calls.
-        return json_response(await asyncio.to_thread(report_json, report, parameters.limit))
+        render = partial(report_json, report, parameters.limit)
+        return json_response(await run_aside(get_caller_scope(request).namespace, render))
 
     csv_docs = response_docs(200, None, "One line per row or day, after a header line", 404)
     csv_docs[200]["content"] = {"text/csv": {"schema": {"type": "string"}}}
@@ -79,8 +80,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             request, parameters, parameters.by if isinstance(parameters.by, GroupBy) else None
         )
         name = f"reliability-{report.period}.csv".replace(" ", "-")
+        render = partial(report_csv, report, by_day=parameters.by == "day")
         return Response(
-            await asyncio.to_thread(report_csv, report, by_day=parameters.by == "day"),
+            await run_aside(get_caller_scope(request).namespace, render),
             headers={"Content-Disposition": f'attachment; filename="{name}"'},
             media_type="text/csv; charset=utf-8",
         )

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Protocol, Self
+from typing import Any, Protocol, Self, TypeVar
 
 from typing_extensions import override
 
@@ -24,7 +24,8 @@ from tocsin.domain.rehearsal import Rehearsal
 from tocsin.domain.rehearsal.calendars import rehearse_calendar
 from tocsin.domain.resources.kinds import JOB
 from tocsin.domain.resources.references import Reference
-from tocsin.pacing import Pacer
+from tocsin.domain.secrets.redaction import mask_sensitive
+from tocsin.pacing import giving_way, run_aside
 from tocsin.services.calendars.definitions import read_calendar_and_import
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
@@ -36,6 +37,8 @@ from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChang
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.workers.pool import Offload
 from tocsin.store.port.documents import Document, DocumentKind
+
+T = TypeVar("T")
 
 _SLOW_FIELDS = ("country", "market", "import_text")
 
@@ -82,15 +85,19 @@ class CalendarService(DocumentService[_Store]):
         return service
 
     @override
+    async def run_stage(self, stage: Callable[[], T]) -> T:
+        return await run_aside(self._scope.namespace, stage)
+
+    @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
         calendar, _ = await self._read(name, data, before)
-        return DocumentContent(data=calendar_to_json(calendar))
+        return DocumentContent(data=await self.run_stage(partial(calendar_to_json, calendar)))
 
     @override
     async def _review_users(self, before: Document, after: Document) -> IndirectAudit:
         if before.data["open_days"] == after.data["open_days"]:
             return IndirectAudit()
-        days = calendar_from_json(after.data).open_days
+        days = (await self.run_stage(partial(_decode, after))).open_days
         return await IndirectChanges.of(self).review_days(after.name, days, self._limits)
 
     @override
@@ -155,7 +162,7 @@ class CalendarService(DocumentService[_Store]):
     async def _read(
         self, name: str, data: object, before: Document | None
     ) -> tuple[Calendar, ImportedDates]:
-        old = None if before is None else calendar_from_json(before.data)
+        old = None if before is None else await self.run_stage(partial(_decode, before))
         previous = old if self._keeps_holidays else None
         read = partial(read_calendar_and_import, data, now=self._now(), previous=previous)
         if any(map(require_object(data).get, _SLOW_FIELDS)):
@@ -163,9 +170,7 @@ class CalendarService(DocumentService[_Store]):
                 require_depth(value, MAX_DEPTH, field[:100])
             calendar, imported = await self._offload(self._scope, read)
         else:
-            pacer = Pacer()
-            calendar, imported = read()
-            await pacer.pause_if_due()
+            calendar, imported = await self.run_stage(read)
         weekend = calendar.open_days.weekend
         if self._checks_users and old is not None and not weekend <= old.open_days.weekend:
             for user in await self._store.find_users(self._scope.namespace, self.kind, name):
@@ -180,7 +185,20 @@ class CalendarService(DocumentService[_Store]):
 
     @override
     def audit_fields(self, document: Document) -> dict[str, Any]:
-        fields = super().audit_fields(document)
-        if holidays := calendar_from_json(document.data).holidays:
+        calendar = calendar_from_json(document.data)
+        fields = {
+            name: list(map(mask_sensitive, giving_way(value)))
+            if isinstance(value, list)
+            else mask_sensitive(value)
+            for name, value in calendar_definition(calendar).items()
+        }
+        if holidays := calendar.holidays:
             fields |= {"known_until": format_day(holidays.until), "library": holidays.library}
         return fields
+
+
+def _decode(document: Document) -> Calendar:
+    """Decode a calendar, and compute its open days."""
+    calendar = calendar_from_json(document.data)
+    _ = calendar.open_days
+    return calendar

@@ -1,7 +1,7 @@
 """The base service for named configuration: channels, rules, pools, credentials and the like."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Annotated, Any, Final, Protocol
 
@@ -22,6 +22,8 @@ from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.store.port import AuditStore, DocumentStore, NodeReader
 from tocsin.store.port.documents import Document, DocumentKind
+
+T = TypeVar("T")
 
 MAX_DOCUMENTS = 1_000
 """Maximum number of documents per kind and namespace."""
@@ -166,7 +168,7 @@ class DocumentService(AuditedService[StoreT_co], ABC):
             indirect = (
                 IndirectAudit() if before is None else await self._review_users(before, after)
             )
-            audit = [self._audit_entry(action, before, after), *indirect.first]
+            audit = [await self._audit_entry(action, before, after), *indirect.first]
             await pacer.pause_if_due()
             stored = await self._store.put_document(
                 after, if_version=None if before is None else before.version, audit=audit
@@ -190,9 +192,8 @@ class DocumentService(AuditedService[StoreT_co], ABC):
     async def delete(self, name: str) -> None:
         """Delete a configuration document by name; raises ``NotFound`` if there is none."""
         before = await self.get(name)
-        found = await self._store.delete_document(
-            self.kind, before.namespace, name, audit=[self._audit_entry("delete", before, None)]
-        )
+        audit = [await self._audit_entry("delete", before, None)]
+        found = await self._store.delete_document(self.kind, before.namespace, name, audit=audit)
         if not found:
             raise NotFound(f"there is no {self.kind} {name[:100]!r}")
 
@@ -225,14 +226,17 @@ class DocumentService(AuditedService[StoreT_co], ABC):
         """Whether an update can break the resources that refer to a document."""
         return False
 
-    def _audit_entry(
+    async def run_stage(self, stage: Callable[[], T]) -> T:
+        """Run a computation on documents. A kind whose documents can be large does so elsewhere."""
+        return stage()
+
+    async def _audit_entry(
         self, action: str, before: Document | None, after: Document | None
     ) -> AuditEntry:
         one = after or before
         assert one is not None  # noqa: S101  # there is at least one side
-        return self._new_audit_entry(
-            f"{self.kind}.{action}",
-            AuditSubject(type=str(self.kind), name=one.name),
-            None if before is None else self.audit_fields(before),
-            None if after is None else self.audit_fields(after),
+        old, new = await self.run_stage(
+            lambda: [self.audit_fields(side) if side else None for side in (before, after)]
         )
+        subject = AuditSubject(type=str(self.kind), name=one.name)
+        return self._new_audit_entry(f"{self.kind}.{action}", subject, old, new)
