@@ -262,6 +262,11 @@ async def test_each_host_runs_every_queued_trigger(quick, monkeypatch, max_open)
     for _ in range(13):
         await quick.advance(1)
         executions.append(await quick.trigger())
+    await runners[0].send(f"{executions[:max_open][-1]}.1", "take", 409)
+    monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_QUEUED_TRIGGERS", 9)
+    if max_open == 3:
+        path = f"{JOBS}/{(await quick.get(executions[0]))['job_id']}/trigger"
+        assert (await quick.api.ask("POST", path, status=202)).json()["reason"] == "queue_full"
     for execution in executions:
         await quick.fire()
         for runner in runners:
