@@ -27,6 +27,18 @@ class Call:
     execution: str = ""
     responded: bool = True
     """Whether Tocsin was still there to receive the result."""
+    fire_time: float = inf
+
+
+@dataclass(frozen=True)
+class Window:
+    """The time that a successful call was told to process. These times are fire times."""
+
+    work: Work
+    since: float
+    until: float
+    previous: float | None = None
+    """The job's last scheduled time before ``until``, if ``until`` is one too."""
 
 
 @dataclass(frozen=True)
@@ -121,6 +133,7 @@ class History:
     """For each standby, the monitor whose work it does."""
     due: list[Due] = field(default_factory=list)
     calls: list[Call] = field(default_factory=list)
+    windows: list[Window] = field(default_factory=list)
     named: list[NamedRun] = field(default_factory=list)
     backfills: list[Backfill] = field(default_factory=list)
     pauses: list[Pause] = field(default_factory=list)

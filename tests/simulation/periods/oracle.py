@@ -201,7 +201,19 @@ def _blockers(history, work, until):
     return needs + [earlier for need in needs for earlier in _blockers(history, need, until)]
 
 
+def _short_windows(history):
+    """A period is the time since the one before. Only another call may do the first part of it."""
+    ends = {(window.work.job, window.until) for window in history.windows}
+    ends |= {(call.work.job, call.fire_time) for call in history.calls if not call.responded}
+    for window in history.windows:
+        is_short = window.previous is not None and window.previous < window.since
+        continues = window.since < window.until and (window.work.job, window.since) in ends
+        if is_short and not continues:
+            yield "a window leaves out a part of its period", window.work
+
+
 def _silent_losses(history):
+    yield from _short_windows(history)
     if (snapshot := history.before_repair) is None:
         return
     for work, (due_at, lacking) in _undone(history, snapshot.at).items():

@@ -274,7 +274,8 @@ class Windows(Shape):
     others = _split(
         "break:sync heal expire outage slow:sync abort:sync pause:sync resume skip:sync"
         " cancel:export trigger:sync for:export retry:export retry-oldest:sync incident"
-        " incident-uncertain backfill:sync all:sync repair:sync"
+        " incident-uncertain backfill:sync all:sync repair:sync edit:time trigger:export"
+        " pause:export"
     )
 
     delivery = ONCE
@@ -293,9 +294,29 @@ class DefaultWindows(Windows):
     remedies = _split("trigger:sync for:sync retry:sync bulk downstream:sync")
     others = _split(
         "period break:sync heal expire outage fail:export slow:export pause:sync resume skip:sync"
-        " for:export incident backfill:sync all:sync repair:sync"
+        " for:export incident backfill:sync all:sync repair:sync edit:time trigger:export"
     )
     delivery = {}
+
+
+class ChildWindows(DefaultWindows):
+    """Only the child has windows, so a later one passes the periods that its parent has left."""
+
+    parents = {"sync": (), "export": ("sync",)}
+    openings = _split(
+        "period,fail:sync,expire,period period,edit:time,fail:sync,expire,period"
+        " edit:time,period,fail:sync,expire,period period,trigger:export,fail:sync,expire,period"
+        " period,pause:export,period,resume,fail:sync,period"
+    )
+    remedies = _split("edit:time for:export retry:export bulk incident downstream:sync")
+    others = _split(
+        "break:sync heal outage fail:export slow:export skip:export for:sync backfill:export"
+        " all:export repair:export"
+    )
+
+    async def create(self, namespace):
+        await namespace.add_job("sync", **self._root())
+        await namespace.add_job("export", after=["sync"], wait=WAIT, query="?since={{ since }}")
 
 
 SHAPES = {
@@ -307,4 +328,5 @@ SHAPES = {
     "unscheduled": Unscheduled,
     "windows": Windows,
     "default-windows": DefaultWindows,
+    "child-windows": ChildWindows,
 }

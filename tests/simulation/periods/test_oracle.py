@@ -17,6 +17,7 @@ from tests.simulation.periods.history import (
     Record,
     Repair,
     Snapshot,
+    Window,
     Work,
 )
 from tests.simulation.periods.oracle import judge
@@ -62,6 +63,14 @@ def broken(**evidence):
 )
 def test_a_second_success_needs_a_request_for_a_repeat(evidence, promises):
     assert broken(calls=[call(LOAD, 10), call(LOAD, 30)], **evidence) == promises
+
+
+@pytest.mark.parametrize(
+    ("spans", "promises"),
+    [([(0, 24)], []), ([(23, 24)], [3]), ([(24, 24)], [3]), ([(0, 12), (12, 24)], [])],
+)
+def test_a_window_includes_its_whole_period(spans, promises):
+    assert broken(windows=[Window(LOAD, *span, previous=0) for span in spans]) == promises
 
 
 def test_one_request_allows_one_repeat():

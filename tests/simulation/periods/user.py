@@ -17,6 +17,7 @@ from tests.simulation.periods.history import (
     Record,
     Repair,
     Snapshot,
+    Window,
     Work,
 )
 from tests.simulation.periods.world import STEP, Namespace, at, rfc3339, short
@@ -346,8 +347,18 @@ class User(Namespace):
             own = self._work(call.job, call.fire_time)
             result = call.started, call.ended, call.succeeded, call.execution, call.responded
             works = [*self._earlier_works(call), own]
-            self.history.calls += [Call(work, *result) for work in works]
+            self.history.calls += [Call(work, *result, call.fire_time) for work in works]
+            if call.succeeded and "since" in call.query:
+                self.history.windows.append(self._window(own, call))
             self._extend_request(call, works[:-1])
+
+    def _window(self, work, call):
+        times = [time for other, time in self._fire_times.items() if other.job == work.job]
+        earlier = (
+            [time for time in times if time < call.fire_time] if call.fire_time in times else []
+        )
+        since = from_rfc3339(call.query["since"])
+        return Window(work, since, call.fire_time, max(earlier, default=None))
 
     def _earlier_works(self, call):
         """Return the other periods in a call's window, if its parents had reported them done."""

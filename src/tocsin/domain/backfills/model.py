@@ -101,8 +101,6 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The periods that remain, including the running one. Edits of the job do not change them."""
     others: tuple[PeriodKey, ...] = ()
     """Likewise, in order, a repair's triggered and custom periods."""
-    window_starts: tuple[Series, ...] = ()
-    """For a job with ``{{ since }}``, where its periods began under the schedule of the request."""
     succeeded: int = 0
     failed: int = 0
     left_out: int = 0

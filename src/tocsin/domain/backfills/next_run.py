@@ -17,12 +17,13 @@ from tocsin.domain.executions.model import (
     execution_id,
 )
 from tocsin.domain.executions.run_context import update_context, with_nominal_time
+from tocsin.domain.executions.since_windows import period_start
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.repeats import repeat_context
-from tocsin.domain.periods.series import find_time_before
+from tocsin.domain.periods.starts import find_schedule_at
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 
 
@@ -143,7 +144,9 @@ def _build_run(
     if checked:
         wait = ParentWait(since=now, until=now, needs=tuple(check.need for check in checked))
         context = update_context(context, wait=wait)
-    start = None if key.trigger_id else find_time_before(backfill.window_starts, key.time)
+    if job.spec.target.uses_since and _defines_period(backfill, period):
+        schedule = find_schedule_at(job, reader.list_past_schedules(job), backfill.created_at)
+        context = update_context(context, period_start=period_start(schedule, key.time))
     salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
     return Execution(
         id=execution_id(job.id, now, salt),
@@ -161,5 +164,11 @@ def _build_run(
         retry_of=None if before is None else before.id,
         original_fire_time=key.time,
         input=None if before is None else before.input,
-        context=update_context(context, repair=backfill.repair, period_start=start),
+        context=update_context(context, repair=backfill.repair),
     )
+
+
+def _defines_period(backfill: Backfill, period: Period) -> bool:
+    """Whether the schedule of the request decides where a period begins: it is new, or repeated."""
+    was_due = any(run.trigger is TriggerKind.SCHEDULE for run in period.runs)
+    return not backfill.repair and (period.state is PeriodState.DONE or not was_due)

@@ -13,7 +13,7 @@ from tocsin.domain.dependencies.pairing import find_standby_time
 from tocsin.domain.dependencies.waits import name_parents
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.executions.since_windows import find_window, period_start
+from tocsin.domain.executions.since_windows import find_window
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
@@ -23,7 +23,6 @@ from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.monitors import list_standbys
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_parents, needs_parents
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.series import pack_times
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.schedule.zones import format_local_time
 
@@ -145,7 +144,6 @@ class _Planner:
                     scheduled=[period.key.time for period in wanted],
                     wanted=wanted,
                     parent_ids=tuple(parent for parent in graph[job_id] if parent in steps),
-                    window_starts=pack_times(_list_window_starts(nodes[0].job, wanted)),
                 )
         return list(steps.values()), leftovers
 
@@ -288,10 +286,3 @@ def _how_to_run(job: Job, period: Period) -> str:
 def _too_many_jobs_error(job: Job, cause: str) -> InvalidInput:
     message = f"job {job.name!r} {cause}; repair its children one by one"
     return InvalidInput.of("job", message, "too_large")
-
-
-def _list_window_starts(job: Job, periods: Sequence[Period]) -> list[Millis]:
-    schedule = job.spec.schedule
-    if schedule.is_on_demand or not job.spec.target.uses_since:
-        return []
-    return sorted({period_start(schedule, one.key.time) for one in periods if one.key.is_regular})

@@ -5,13 +5,11 @@ from dataclasses import dataclass, replace
 
 from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.domain.errors import InvalidInput
-from tocsin.domain.executions.since_windows import period_start
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.chains import Span, find_descendants, is_within, list_spans
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.series import Series, pack_times
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
@@ -35,8 +33,6 @@ class Selection:
     """How many are left out as in progress, and as uncertain. The others are done or waived."""
     parent_ids: tuple[str, ...] = ()
     """The jobs whose backfills it would follow."""
-    window_starts: tuple[Series, ...] = ()
-    """See ``Backfill.window_starts``."""
 
 
 def list_scheduled_times(schedule: Schedule, since: Millis, until: Millis) -> Sequence[Millis]:
@@ -122,19 +118,8 @@ def _select_unless_withheld(
     """Select periods, but only count the uncertain ones that nobody has asked to repeat."""
     wanted = [period for period in found if not period.is_withheld(accepted_until)]
     return Selection(
-        job=job,
-        scheduled=scheduled,
-        wanted=wanted,
-        uncertain=len(found) - len(wanted),
-        window_starts=pack_times(_list_window_starts(job, scheduled) if wanted else ()),
+        job=job, scheduled=scheduled, wanted=wanted, uncertain=len(found) - len(wanted)
     )
-
-
-def _list_window_starts(job: Job, scheduled: Sequence[Millis]) -> list[Millis]:
-    if not job.spec.target.uses_since:
-        return []
-    schedule = job.spec.schedule
-    return [period_start(schedule, scheduled[0]), *schedule.between(scheduled[0], scheduled[-1])]
 
 
 def _list_followed(root: Selection, parents: Sequence[Selection]) -> tuple[str, ...]:

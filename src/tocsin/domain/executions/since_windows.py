@@ -45,9 +45,12 @@ def _window_start(execution: Execution, schedule: Schedule, covered_until: Milli
         return covered_until
     if execution.context is not None and execution.context.period_start is not None:
         return execution.context.period_start
-    # A later window has passed this period: before its parents had done it, or a user repeats it.
-    is_late = execution.original_fire_time is not None or execution.parent_wait is not None
-    return period_start(schedule, end) if is_late else end
+    return period_start(schedule, end) if is_late(execution) else end
+
+
+def is_late(run: Execution) -> bool:
+    """Whether a later window may have passed a run's period: it waited for parents, or repeats."""
+    return run.original_fire_time is not None or run.parent_wait is not None
 
 
 def first_window_start(job: Job, expired_before: Millis, has_run: bool) -> Millis:
@@ -57,7 +60,7 @@ def first_window_start(job: Job, expired_before: Millis, has_run: bool) -> Milli
     to a result, or an ``at_most_once`` call may have ended without one.
     """
     unknown = expired_before if has_run or job.spec.delivery is DeliveryMode.AT_MOST_ONCE else 0
-    found = _time_before(job.spec.schedule, max(job.created_at + 1, unknown))
+    found = find_time_before(job.spec.schedule, max(job.created_at + 1, unknown))
     return job.created_at if found is None else found
 
 
@@ -65,11 +68,12 @@ def period_start(schedule: Schedule, end: Millis) -> Millis:
     """Return the scheduled time before an instant; without one, an interval or a day before it."""
     if schedule.interval is not None and end <= schedule.anchor:
         return max(0, end - schedule.interval)
-    found = _time_before(replace(schedule, starts_at=None), end)
+    found = find_time_before(replace(schedule, starts_at=None), end)
     return max(0, end - DAY) if found is None else found
 
 
-def _time_before(schedule: Schedule, end: Millis) -> Millis | None:
+def find_time_before(schedule: Schedule, end: Millis) -> Millis | None:
+    """Return the last scheduled time before an instant."""
     with suppress(ValueError):  # A time zone that this node does not know must not stop its claims.
         return newest_at_or_before(schedule, end - 1)
     return None

@@ -11,6 +11,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.periods.state import Period
 from tocsin.domain.sources.model import Source
 
@@ -63,6 +64,12 @@ class PeriodReader(Protocol):
 
     def first_unplanned(self, job: Job) -> Millis | None:
         """Return the fire time of a job's timer."""
+
+    def list_past_schedules(self, job: Job) -> Sequence[PastSchedule]:
+        """Return the latest schedules that edits replaced while a job had windows, oldest first."""
+
+    def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
+        """Return the unfinished, successful and uncertain runs that follow a time closely."""
 
     def last_start(self, job: Job) -> Millis | None:
         """Return when a job's newest run that got past its parents was due."""

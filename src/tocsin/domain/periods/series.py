@@ -35,9 +35,3 @@ def count_times(packed: Iterable[Series]) -> int:
 def includes_time(packed: Iterable[Series], time: Millis) -> bool:
     """Whether a fire time is among compressed ones."""
     return any(time in range(first, first + step * count, step) for first, step, count in packed)
-
-
-def find_time_before(packed: Iterable[Series], end: Millis) -> Millis | None:
-    """Return the last of the compressed fire times that are earlier than ``end``."""
-    earlier = (range(first, min(end, first + step * count), step) for first, step, count in packed)
-    return max((times[-1] for times in earlier if times), default=None)

@@ -14,13 +14,14 @@ from tocsin.domain.periods.listing import list_newest_times
 from tocsin.domain.periods.parents import Standing, check_period
 from tocsin.domain.periods.reader import KeyPage, PeriodReader
 from tocsin.domain.periods.series import pack_times
-from tocsin.domain.periods.state import Period, PeriodState, has_unknown_outcome
+from tocsin.domain.periods.starts import find_period_start
+from tocsin.domain.periods.state import Cause, Period, PeriodState, has_unknown_outcome
 
 MAX_COVERED = 1_000
 """Of a longer window, only this many of the newest periods are checked. The others stay open."""
 
 MAX_SEARCHED = 100
-"""How many of the newest runs may move the start of a job's first window."""
+"""How many of the newest runs may move the start of a first or late window."""
 
 
 def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Execution:
@@ -40,41 +41,55 @@ def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Exec
 def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Millis) -> Millis:
     """Return where a job's first window begins: at its newest done or uncertain period.
 
-    A triggered period counts only if it had a window, before ``{{ since }}`` was removed.
     ``floor`` is the earliest start, which limits the search.
     """
-    keys, _ = reader.find_keys(job, floor + 1, before - 1, limit=MAX_SEARCHED)
-    periods = reader.load_periods(job, [key for key in keys if not key.variant]).values()
-    covered = (
-        period.key.time
-        for period in periods
-        if period.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
-        and period.decided_by in period.runs  # A later window may be from a wrong clock.
-        and (period.key.is_regular or any(map(find_window, period.runs)))
-    )
-    return max([floor, *covered])
+    covered = _list_covered(reader, job, floor, before)
+    # A later window may be from a wrong clock.
+    return max((one.key.time for one in covered if one.decided_by in one.runs), default=floor)
 
 
-def find_repeat_start(
-    reader: PeriodReader, job: Job, rerun: Execution, period: Period
-) -> Millis | None:
-    """Return where a rerun's window begins, if an unsuccessful call had one that included it.
+def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Period) -> Millis:
+    """Return where the window of a run begins whose period the job's windows have passed.
 
-    New windows begin after that call, so only reruns can do its time. A retry or repair takes as
-    much of it as no other run has taken. ``period`` is as it would be without the rerun.
+    A repeat takes the whole period, and any other run what is left of it. ``period`` is as it would
+    be without the run.
     """
+    end, start = run.logical_time, (run.context or NO_CONTEXT).period_start
+    if period.key.trigger_id:  # No schedule has its start, but the window that passed it has.
+        windows = filter(None, map(find_window, reader.list_later_windows(job, end)))
+        start = next((since for since, until in windows if since < end < until), None)
+    if start is None:
+        start = find_period_start(job, reader.list_past_schedules(job), end)
+    if period.state is PeriodState.DONE and period.key.is_regular:
+        return start
     call = period.decided_by
     is_undone = period.state in {PeriodState.UNCERTAIN, PeriodState.OPEN}
     if not is_undone or call is None or (window := find_window(call)) is None:
-        return None
-    is_single = rerun.retry_of is None
-    fixed = (rerun.context or NO_CONTEXT).period_start if is_single else None
-    start = max(window[0], fixed or 0)
-    for earlier in reversed(_load_periods_between(reader, job, start, rerun.logical_time)):
-        is_other_period = is_single and fixed is None and earlier.key.is_regular
-        if is_other_period or _is_taken_from(call, earlier):
-            return earlier.key.time
-    return start
+        covered = _list_covered(reader, job, start, end)
+        return max((one.key.time for one in covered), default=start)
+    # New windows begin after that call, so only reruns can do its time. A retry or repair takes as
+    # much of it as no other run has taken.
+    start = window[0] if run.retry_of else max(window[0], start)
+    earlier = _load_periods_between(reader, job, start, end)
+    return max((one.key.time for one in earlier if _is_taken_from(call, one)), default=start)
+
+
+def _list_covered(reader: PeriodReader, job: Job, since: Millis, end: Millis) -> list[Period]:
+    """List the newest periods with runs between two times that are done or uncertain.
+
+    A triggered period counts only if a window has included it.
+    """
+    keys, _ = reader.find_keys(job, since + 1, end - 1, limit=MAX_SEARCHED)
+    return [
+        period
+        for period in reader.load_periods(job, [key for key in keys if not key.variant]).values()
+        if period.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
+        and (
+            period.key.is_regular
+            or period.reason is Cause.WINDOW
+            or any(map(find_window, period.runs))
+        )
+    ]
 
 
 def _is_taken_from(call: Execution, period: Period) -> bool:

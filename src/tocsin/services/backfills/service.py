@@ -308,7 +308,6 @@ class BackfillService(AuditedService[_Store]):
                 created_by=self._scope.actor.name,
                 periods=pack_times(key.time for key in keys if key.is_regular or not others),
                 others=tuple(others),
-                window_starts=selection.window_starts,
                 left_out=len(selection.scheduled) - len(keys),
                 uncertain=selection.uncertain,
                 progress_at=now,

@@ -116,8 +116,7 @@ class SqlBackfills(StoreBase, BackfillStore):
                 if other.running:
                     return other
         write_backfills(conn, [backfill, *downstream])
-        windowed = [one.job_id for one in (backfill, *downstream) if one.window_starts]
-        begin_windows(tx, windowed, backfill.created_at)
+        begin_windows(tx, job_ids, backfill.created_at)
         store_request(conn, None if taken else request)
         write_audit(conn, self._statements, audit)
         tx.alerts.wake = True

@@ -27,6 +27,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import revise_waiting_executions
+from tocsin.store.sql.executions.since_windows import revise_windows
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import READ_JOB
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs, timers
@@ -130,9 +131,8 @@ def _update_jobs(
             job, timer = edit_job(old, fires.get(old.id), days, now, edited_at=edited_at)
             edited.append(job.id)
             if job.id in unfinished:
-                ended += revise_waiting_executions(
-                    conn, tx.statements, job, spec_text(old.spec), now
-                )
+                ended += revise_waiting_executions(conn, tx.statements, job, old.spec, now)
+            revise_windows(conn, job, old.spec, now)
             rows.append(_changed_columns(job))
             new_timers += [] if timer is None else [timer_row(timer)]
             before.append((old.status, sizes[old.id], namespace))

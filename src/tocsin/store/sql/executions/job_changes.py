@@ -9,16 +9,14 @@ from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.executions.job_changes import affects_waiting, revise_waiting
 from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import spec_from_json
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.rows import UNREADABLE, execution_from_row
+from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_attempt
 from tocsin.store.sql.deferred.tables import deferred_attempts
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import write_cancellations, write_execution_states
-from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.pools.entries import delete_entries
 
 # Prebuilt: building these statements takes longer than running them.
@@ -46,13 +44,9 @@ def cancel_waiting_executions(
 
 
 def revise_waiting_executions(
-    conn: Connection, statements: Statements, job: Job, old_spec: str, now: Millis
+    conn: Connection, statements: Statements, job: Job, old: JobSpec, now: Millis
 ) -> Sequence[Execution]:
     """Apply an edit to a job's waiting executions, and return those that it ended."""
-    try:
-        old = spec_from_json(parse_outline(old_spec))
-    except UNREADABLE:
-        return ()
     if not affects_waiting(old, job.spec):
         return ()
     # Otherwise a concurrent hand-over could start to wait under the old definition.

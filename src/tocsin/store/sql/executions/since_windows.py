@@ -1,31 +1,33 @@
 """Storage of the parameters and windows of runs: see ``domain.executions.since_windows``."""
 
 from collections.abc import Container, Iterable, Sequence
-from contextlib import suppress
 
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, select, update
 
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.executions.run_context import context_to_text, update_context
-from tocsin.domain.executions.since_windows import bind_context, find_window, first_window_start
+from tocsin.domain.executions.since_windows import (
+    bind_context,
+    find_window,
+    first_window_start,
+    is_late,
+)
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import spec_from_json
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import has_unknown_outcome
-from tocsin.domain.periods.windows import bind_covered_periods, find_first_start, find_repeat_start
+from tocsin.domain.periods.windows import bind_covered_periods, find_first_start, find_late_start
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
-from tocsin.store.sql.common.rows import UNREADABLE
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
-from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import health
 from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.periods.evidence import load_periods
+from tocsin.store.sql.periods.past_schedules import add_past_schedule
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.periods.runs import load_runs
 
@@ -81,8 +83,8 @@ def bind_claims(
     for claim in claims:
         run = bind_context(claim.execution, claim.job, covered.get(claim.job.id))
         is_new = find_window(claim.execution) is None and find_window(run) is not None
-        if is_new and run.original_fire_time and covered[claim.job.id] >= run.logical_time:
-            run = _bind_repeat(conn, reader, run, claim.job)
+        if is_new and is_late(run) and covered[claim.job.id] >= run.logical_time:
+            run = _bind_late_run(conn, reader, run, claim.job)
         if claim.job.spec.after:
             run = bind_covered_periods(reader, run, claim.job)
         bound.append(Claim(execution=run, job=claim.job))
@@ -93,31 +95,31 @@ def bind_claims(
     return bound
 
 
-def _bind_repeat(conn: Connection, reader: PeriodReader, rerun: Execution, job: Job) -> Execution:
-    """Adjust the window of a rerun whose time the job has covered."""
-    key = reader.find_periods_of(job, [rerun])[rerun.id]
-    ended = [run for run in load_runs(conn, job.id, [key]) if not run.live]
+def _bind_late_run(conn: Connection, reader: PeriodReader, run: Execution, job: Job) -> Execution:
+    """Set the window of a run whose time the job has covered."""
+    key = reader.find_periods_of(job, [run])[run.id]
+    ended = [other for other in load_runs(conn, job.id, [key]) if not other.live]
     period = load_periods(
         conn, job, [key], ended, for_children=False, list_unstarted=lambda _: [], now=reader.now
     )[key]
-    if (since := find_repeat_start(reader, job, rerun, period)) is None:
-        return rerun
-    return replace(rerun, context=update_context(rerun.context, since=since))
+    since = find_late_start(reader, job, run, period)
+    return replace(run, context=update_context(run.context, since=since))
 
 
 def begin_windows(tx: Transaction, job_ids: Sequence[str], now: Millis) -> None:
     """Fix where the first windows of jobs begin, so that a later schedule does not move it."""
-    if job_ids:
-        found = load_outlines(tx.conn, tx.cache, job_ids).values()
-        _load_covered(tx.conn, read_periods_in(tx, now), {job.id: (job, now) for job in found})
+    jobs = load_outlines(tx.conn, tx.cache, job_ids)
+    wanted = {job_id: (jobs[job_id], now) for job_id in find_windowed(jobs.values())}
+    _load_covered(tx.conn, read_periods_in(tx, now), wanted)
 
 
-def restart_windows(conn: Connection, job: Job, old_spec: str) -> None:
-    """Begin with a first window if an edit adds ``{{ since }}``, which the job may have had."""
-    if job.spec.target.uses_since:
-        with suppress(*UNREADABLE):
-            if not spec_from_json(parse_outline(old_spec)).target.uses_since:
-                conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
+def revise_windows(conn: Connection, job: Job, old: JobSpec, now: Millis) -> None:
+    """Apply an edit: remember a replaced schedule, and begin anew if ``{{ since }}`` is added."""
+    has_windows, had_windows = job.spec.target.uses_since, old.target.uses_since
+    if has_windows or had_windows:
+        add_past_schedule(conn, job, old.schedule, now)
+    if has_windows and not had_windows:
+        conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
 
 
 def _load_covered(

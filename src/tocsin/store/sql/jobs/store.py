@@ -15,7 +15,8 @@ from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.codec import spec_from_json
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.jobs.sizes import decoded_size
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import (
@@ -60,6 +61,7 @@ from tocsin.store.sql.common.idempotency_keys import (
 from tocsin.store.sql.common.ids import id_chunks, is_id, sorted_chunks
 from tocsin.store.sql.common.rows import (
     PAUSE_COLUMNS,
+    UNREADABLE,
     job_row,
     storable_job_tags,
     timer_row,
@@ -72,7 +74,7 @@ from tocsin.store.sql.executions.job_changes import (
     cancel_waiting_executions,
     revise_waiting_executions,
 )
-from tocsin.store.sql.executions.since_windows import restart_windows
+from tocsin.store.sql.executions.since_windows import revise_windows
 from tocsin.store.sql.executions.unfinished import READ_JOB, last_planned_fire
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.bookkeeping import (
@@ -88,6 +90,7 @@ from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.names import HAS_NAME, IN_NAMESPACE
+from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.jobs.staged_batches import OlderNodeStarted
 from tocsin.store.sql.jobs.streaming import find_outlines
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
@@ -317,14 +320,16 @@ class SqlJobs(SqlLargeWrites, JobStore):
             # failure that is being recorded could open an incident for a deleted job.
             self._statements.lock_unfinished(conn, [job.id])
         update_pool_membership(conn, job, old.spec, now)
-        if cancel_waiting is None:
-            ended += revise_waiting_executions(conn, self._statements, job, old.spec, now)
-        else:
+        old_spec = _parse_spec(old.spec)
+        if cancel_waiting is not None:
             ended += cancel_waiting_executions(conn, job.id, cancel_waiting, now)
+        elif old_spec is not None:
+            ended += revise_waiting_executions(conn, self._statements, job, old_spec, now)
         if closing:
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
-        restart_windows(conn, job, old.spec)
+        if old_spec is not None:
+            revise_windows(conn, job, old_spec, now)
         record_outcomes(tx, ended)
         self._signal_job_change(tx, job, status, now, audit)
         note_job_change(tx, job, old.name, old.spec, now)
@@ -405,6 +410,14 @@ class SqlJobs(SqlLargeWrites, JobStore):
     last_planned_fire = read_method(last_planned_fire)
 
     storage_usage = read_method(counters.load_storage_usage)
+
+
+def _parse_spec(text: str) -> JobSpec | None:
+    """Return the outline of a stored definition. An edit may replace one that is unreadable."""
+    try:
+        return spec_from_json(parse_outline(text))
+    except UNREADABLE:
+        return None
 
 
 def _change_tags(conn: Connection, statements: Statements, job: Job) -> None:

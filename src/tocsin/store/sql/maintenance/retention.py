@@ -33,6 +33,7 @@ from tocsin.store.sql.executions.tables import (
 from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, health, job_tags, jobs, timers
 from tocsin.store.sql.maintenance.tables import history_marks
+from tocsin.store.sql.periods.past_schedules import delete_past_schedules
 from tocsin.store.sql.periods.runs import HAS_NO_RESPONSE
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.stats.tables import tallies
@@ -292,6 +293,7 @@ def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
 
 def _purge_jobs(conn: Connection, ids: Sequence[str]) -> None:
     archive_job_labels(conn, ids)
+    delete_past_schedules(conn, ids)
     for column in (
         jobs.c.id,
         job_tags.c.job_id,

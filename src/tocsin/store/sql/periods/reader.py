@@ -17,6 +17,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
+from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.periods.windows import add_uncertain_times
 from tocsin.domain.resources.references import CAN_RUN
@@ -32,6 +33,7 @@ from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.maintenance.retention import moving_until
 from tocsin.store.sql.monitors.store import load_outages
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
+from tocsin.store.sql.periods.past_schedules import load_past_schedules
 from tocsin.store.sql.periods.runs import (
     load_last_start,
     load_newest_runs,
@@ -39,6 +41,7 @@ from tocsin.store.sql.periods.runs import (
     load_runs,
     load_runs_of_jobs,
     load_uncertain_calls,
+    load_windows,
 )
 from tocsin.store.sql.sources.rows import SourceLookup
 
@@ -134,6 +137,14 @@ class SqlPeriodReader(PeriodReader):
     @override
     def first_unplanned(self, job: Job) -> Millis | None:
         return load_first_unplanned(self._conn, job.id)
+
+    @override
+    def list_past_schedules(self, job: Job) -> Sequence[PastSchedule]:
+        return load_past_schedules(self._conn, job.id)
+
+    @override
+    def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
+        return load_windows(self._conn, job, [time])
 
     @override
     def last_start(self, job: Job) -> Millis | None:

@@ -1,0 +1,43 @@
+"""Where a period begins: at the scheduled time before it, under the schedule of that time."""
+
+from collections.abc import Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from tocsin.domain.executions.since_windows import find_time_before, period_start
+from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.schedule import Schedule
+
+
+class PastSchedule(NamedTuple):
+    """A schedule that a job had, up to and including an instant."""
+
+    until: Millis
+    schedule: Schedule
+
+
+def find_schedule_at(job: Job, past: Sequence[PastSchedule], time: Millis) -> Schedule:
+    """Return the schedule that a job had at a time. ``past`` is in ascending order."""
+    return next((one.schedule for one in past if time <= one.until), job.spec.schedule)
+
+
+def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Millis:
+    """Return when a job was last due before a scheduled time, or else when it was created.
+
+    A time at which the job was not due belongs to its present schedule.
+    """
+    if not _fires_at(find_schedule_at(job, past, end), end):
+        return period_start(job.spec.schedule, end)
+    schedules = [*past, PastSchedule(MAX_INSTANT, job.spec.schedule)]
+    for position, (until, schedule) in reversed(list(enumerate(schedules))):
+        found = find_time_before(schedule, min(end, until + 1))
+        if found is not None and (position == 0 or found > schedules[position - 1].until):
+            return found
+    return job.created_at if job.created_at < end else period_start(schedules[0].schedule, end)
+
+
+def _fires_at(schedule: Schedule, time: Millis) -> bool:
+    with suppress(ValueError):  # A time zone that this node does not know must not stop its claims.
+        return schedule.fires_at(time)
+    return False

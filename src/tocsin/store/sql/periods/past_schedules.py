@@ -1,0 +1,49 @@
+"""The earlier schedules of jobs with ``{{ since }}``: see ``domain.periods.starts``.
+
+Each job has one metadata key, with a line of JSON for each schedule.
+"""
+
+from collections.abc import Iterable
+from contextlib import suppress
+
+import orjson
+from sqlalchemy import Connection, delete
+
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.codec import json_text
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.starts import PastSchedule
+from tocsin.domain.schedule import Schedule, schedule_from_json
+from tocsin.store.sql.common.metadata_keys import get_metadata, swap_metadata
+from tocsin.store.sql.common.rows import UNREADABLE
+from tocsin.store.sql.common.tables import facts
+
+MAX_SIZE = 32_000
+"""The characters of a job's schedules before the last: about 200 without a calendar."""
+
+_PREFIX = "past_schedules/"
+
+
+def add_past_schedule(conn: Connection, job: Job, old: Schedule, now: Millis) -> None:
+    """Record the schedule that an edit replaces, if it differs. The caller has locked the job."""
+    if old == job.spec.schedule:
+        return
+    earlier = get_metadata(conn, _PREFIX + job.id) or ""
+    if len(earlier) > MAX_SIZE:
+        earlier = earlier[-MAX_SIZE:].partition("\n")[2]
+    swap_metadata(conn, _PREFIX + job.id, f"{earlier}{json_text([now, old.to_stored_json()])}\n")
+
+
+def load_past_schedules(conn: Connection, job_id: str) -> list[PastSchedule]:
+    """Implement ``PeriodReader.list_past_schedules``."""
+    found = []
+    for line in (get_metadata(conn, _PREFIX + job_id) or "").split("\n")[:-1]:
+        with suppress(*UNREADABLE):  # It must not fail the claims of other jobs.
+            until, data = orjson.loads(line)
+            found.append(PastSchedule(until, schedule_from_json(data)))
+    return found
+
+
+def delete_past_schedules(conn: Connection, job_ids: Iterable[str]) -> None:
+    """Forget the schedules of jobs that are purged."""
+    conn.execute(delete(facts).where(facts.c.name.in_([_PREFIX + one for one in job_ids])))

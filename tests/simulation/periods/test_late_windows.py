@@ -1,0 +1,150 @@
+"""A run for a period that a later window has passed gets exactly that period's time."""
+
+import asyncio
+
+import pytest
+
+from tests.simulation.alerts.clock import from_rfc3339
+from tests.simulation.periods.site import story
+from tests.simulation.periods.world import STEP, short
+
+NIGHTLY, HOURLY, MONTHLY = "0 1 * * *", "0 * * * *", "0 1 13 * *"
+NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00", "01-15T01:00"]
+WINDOW = "?since={{ since }}"
+
+
+def _last_window(site, job):
+    call = [call for call in site.received if call.job == job and call.succeeded][-1]
+    return short(from_rfc3339(call.query["since"])), short(call.fire_time)
+
+
+async def _add_chain(site, schedule=NIGHTLY, wait="10s"):
+    await site.add_job("load", schedule)
+    await site.add_job("sync", after=["load"], query=WINDOW, wait=wait)
+
+
+async def _pass_a_period(site, failed, following):
+    """``load`` fails once, and the next window of ``sync`` passes that period."""
+    site.failures["load"] = 1
+    await site.visit(failed, following)
+
+
+async def _repair(site):
+    assert not (await site.repair("load"))["remaining"]
+    await asyncio.sleep(3 * STEP)
+
+
+@pytest.mark.parametrize("crons", [[HOURLY], [MONTHLY], [HOURLY, MONTHLY, HOURLY]], ids=str)
+@pytest.mark.parametrize("remedy", ["repair", "--for", "retry", "incident", "backfill", "release"])
+@story
+async def test_a_period_keeps_its_start_after_a_new_schedule(site, crons, remedy):
+    await _add_chain(site, wait="5d" if remedy == "release" else "10s")
+    await site.visit(NIGHTS[0])
+    await _pass_a_period(site, NIGHTS[1], NIGHTS[2])
+    (incident, *_) = await site.incidents()
+    for cron in crons:
+        await site.edit("load", schedule={"cron": cron})
+    gave_up = (await site.executions("sync"))[1]["id"]
+    await {
+        "repair": lambda: _repair(site),
+        "--for": lambda: site.trigger("sync", "2027-01-13T01:00:00Z"),
+        "retry": lambda: site.act(f"/executions/{gave_up}/retry"),
+        "incident": lambda: site.act(f"/incidents/{incident['id']}/retry", {}),
+        "backfill": lambda: site.backfill("load", NIGHTS[1], NIGHTS[1], downstream=True),
+        "release": lambda: site.trigger("load", "2027-01-13T01:00:00Z"),
+    }[remedy]()
+    await asyncio.sleep(3 * STEP)
+    assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "times"),
+    [
+        (NIGHTLY, HOURLY, ["01-12T01:00", "01-12T12:30", "01-12T13:00", "01-12T14:00"]),
+        (HOURLY, NIGHTLY, ["01-12T01:00", "01-12T01:30", "01-13T01:00", "01-14T01:00"]),
+        ("0 1 12 * *", "0 1 * * *", ["01-12T01:00", "01-14T12:00", "01-15T01:00", "01-16T01:00"]),
+    ],
+)
+@story
+async def test_the_first_period_of_a_new_schedule_begins_at_the_last_of_the_old(
+    site, old, new, times
+):
+    last, edit, failed, following = times
+    await _add_chain(site, old)
+    await site.visit(last, edit)
+    await site.edit("load", schedule={"cron": new})
+    await _pass_a_period(site, failed, following)
+    await _repair(site)
+    assert _last_window(site, "sync") == (last, failed)
+
+
+@story
+async def test_a_period_keeps_its_start_after_a_calendar_edit(site):
+    await site.add_calendar("bank", "2027-01-13")
+    await site.add_job("load", schedule={"cron": NIGHTLY, "calendar": "bank"})
+    await site.add_job("sync", after=["load"], query=WINDOW, wait="10s")
+    await site.visit(NIGHTS[0])
+    await _pass_a_period(site, NIGHTS[2], NIGHTS[3])
+    await site.add_calendar("bank")
+    await asyncio.sleep(STEP)
+    await _repair(site)
+    assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[2])
+
+
+@story
+async def test_a_repeat_of_a_done_period_has_its_window_after_a_new_schedule(site):
+    await site.add_job("sync", NIGHTLY, query=WINDOW)
+    await site.visit(*NIGHTS[:3])
+    await site.edit("sync", schedule={"cron": HOURLY})
+    await site.trigger("sync", "2027-01-13T01:00:00Z")
+    assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
+
+
+@story
+async def test_a_backfill_repeats_the_periods_of_the_present_schedule(site):
+    await site.add_job("sync", NIGHTLY, query=WINDOW)
+    await site.visit(*NIGHTS[:3])
+    await site.edit("sync", schedule={"cron": MONTHLY})
+    await site.backfill("sync", NIGHTS[1], NIGHTS[1], all=True)
+    assert _last_window(site, "sync") == ("12-13T01:00", NIGHTS[1])
+
+
+@story
+async def test_a_repair_leaves_out_what_a_trigger_has_done(site):
+    await _add_chain(site)
+    await site.visit(NIGHTS[0], "01-12T12:00")
+    await site.trigger("sync")
+    _, triggered_at = _last_window(site, "sync")
+    await _pass_a_period(site, NIGHTS[1], NIGHTS[2])
+    await _repair(site)
+    assert _last_window(site, "sync") == (triggered_at, NIGHTS[1])
+
+
+@story
+async def test_the_first_period_of_a_schedule_that_starts_later_begins_at_the_creation(site):
+    await site.go("01-12T00:30")
+    schedule = {"cron": NIGHTLY, "starts_at": "2027-01-14T00:00:00Z"}
+    await site.add_job("load", schedule=schedule)
+    await site.add_job("sync", after=["load"], query=WINDOW, wait="10s")
+    await _pass_a_period(site, NIGHTS[2], NIGHTS[3])
+    start, _ = _last_window(site, "sync")
+    await _repair(site)
+    assert _last_window(site, "sync") == (start, NIGHTS[2])
+
+
+@pytest.mark.parametrize("failed", ["01-12T02:00", "01-16T02:00"])
+@story
+async def test_an_inherited_period_begins_at_the_one_before(site, failed):
+    await site.add_job("import")
+    await site.add_job("check", after=["import"])
+    await site.add_job("index", after=["import", "check"], query=WINDOW, wait="10s")
+    await site.trigger("import")
+    _, previous = _last_window(site, "index")
+    await site.visit(failed)
+    site.failures["check"] = 1
+    left = short(from_rfc3339((await site.trigger("import"))["fire_time"]))
+    await site.visit("01-17T00:00")
+    await site.trigger("import")
+    await site.repair("import")
+    await asyncio.sleep(3 * STEP)
+    assert _last_window(site, "index") == (previous, left)
