@@ -28,6 +28,7 @@ class Call:
     responded: bool = True
     """Whether Tocsin was still there to receive the result."""
     fire_time: float = inf
+    """Where the period of ``work`` ends."""
 
 
 @dataclass(frozen=True)

@@ -203,8 +203,11 @@ def _blockers(history, work, until):
 
 def _short_windows(history):
     """A period is the time since the one before. Only another call may do the first part of it."""
-    ends = {(window.work.job, window.until) for window in history.windows}
-    ends |= {(call.work.job, call.fire_time) for call in history.calls if not call.responded}
+    ends = {
+        (call.work.job, call.fire_time)
+        for call in history.calls
+        if call.succeeded or not call.responded
+    }
     for window in history.windows:
         is_short = window.previous is not None and window.previous < window.since
         continues = window.since < window.until and (window.work.job, window.since) in ends

@@ -70,7 +70,10 @@ def test_a_second_success_needs_a_request_for_a_repeat(evidence, promises):
     [([(0, 24)], []), ([(23, 24)], [3]), ([(24, 24)], [3]), ([(0, 12), (12, 24)], [])],
 )
 def test_a_window_includes_its_whole_period(spans, promises):
-    assert broken(windows=[Window(LOAD, *span, previous=0) for span in spans]) == promises
+    works = [Work("load", str(until)) for _, until in spans]
+    windows = [Window(work, *span, previous=0) for work, span in zip(works, spans, strict=True)]
+    calls = [call(window.work, 30, fire_time=window.until) for window in windows]
+    assert broken(calls=calls, windows=windows) == promises
 
 
 def test_one_request_allows_one_repeat():

@@ -51,6 +51,11 @@ def test_the_promises_hold_on(store, shape):
         ("standby", "pause:backup,break:backup,all-downstream:backup,resume,pause:backup"),
         ("windows", "skip:sync,fail:sync,period"),
         ("windows", "fail:export,pause:sync,fail:export,downstream:sync"),
+        ("windows", "pause:sync,edit:time,fail:sync,edit:time,all:sync"),
+        ("windows", "skip:sync,break:sync,outage,incident"),
+        ("default-windows", "pause:sync,fail:sync,outage,for:sync,incident"),
+        ("default-windows", "pause:sync,fail:export,trigger:export,fail:sync,trigger:export"),
+        ("default-windows", "period,pause:sync,edit:time,break:sync,fail:sync"),
     ],
 )
 def test_the_promises_hold_after(shape, steps):

@@ -347,7 +347,8 @@ class User(Namespace):
             own = self._work(call.job, call.fire_time)
             result = call.started, call.ended, call.succeeded, call.execution, call.responded
             works = [*self._earlier_works(call), own]
-            self.history.calls += [Call(work, *result, call.fire_time) for work in works]
+            self.history.calls += [Call(work, *result, at(work.period)) for work in works[:-1]]
+            self.history.calls.append(Call(own, *result, call.fire_time))
             if call.succeeded and "since" in call.query:
                 self.history.windows.append(self._window(own, call))
             self._extend_request(call, works[:-1])

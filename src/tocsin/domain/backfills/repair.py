@@ -136,7 +136,7 @@ class _Planner:
             for node in nodes:
                 self._inherit_obstacle(node)
             wanted = [node.period for node in nodes if not (node.advice or node.waits)]
-            self._release_waived(nodes, wanted)
+            self._release_covered(nodes, wanted)
             leftovers += [Leftover(one.job, one.period, one.advice) for one in nodes if one.advice]
             if wanted:
                 steps[job_id] = Selection(
@@ -253,14 +253,18 @@ class _Planner:
                 node.advice = node.advice or _describe_block(node, need)
             node.waits |= parent.waits
 
-    def _release_waived(self, nodes: Sequence[_Node], wanted: Sequence[Period]) -> None:
-        """A waived period needs no decision if the window of a repaired one will do it."""
+    def _release_covered(self, nodes: Sequence[_Node], wanted: Sequence[Period]) -> None:
+        """A period without a run needs no decision if the window of a repaired one will do it."""
         if not nodes[0].job.spec.target.uses_since:
             return
         end = max((period.key.time for period in wanted if period.key.is_regular), default=0)
         for node in nodes:
             parents = (self._nodes[parent_id] for _, parent_id in node.parents)
-            is_inside = node.period.state is PeriodState.WAIVED and node.period.key.time < end
+            period = node.period
+            never_ran = (
+                period.state is PeriodState.WAIVED or period.reason is Cause.SCHEDULE_CHANGED
+            )
+            is_inside = never_ran and period.key.time < end
             if is_inside and not any(parent.advice or parent.waits for parent in parents):
                 node.advice = None
 

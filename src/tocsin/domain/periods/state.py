@@ -122,7 +122,7 @@ ABORTS = frozenset({Reason.REQUESTED, Reason.REPLACED})
 
 def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
     """Return the state of a job's period."""
-    runs = sorted(evidence.runs, key=_creation_order, reverse=True)
+    runs = sorted(evidence.runs, key=creation_order, reverse=True)
     state, reason, run = _find_state(job, key, runs, evidence)
     return Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
 
@@ -139,7 +139,7 @@ def _find_state(
         return PeriodState.IN_PROGRESS, Cause.EXPECTED, None
 
     # A window counts from its end: it may have waited while a newer run of this period failed.
-    order = [(_creation_order(run), run) for run in runs]
+    order = [(creation_order(run), run) for run in runs]
     order += [
         ((run.finished_at or 0, MAX_INSTANT, run.fire_time), run)
         for run in evidence.windows
@@ -165,7 +165,7 @@ def _find_undone_state(
     """``later`` are the runs since the last success, newest first."""
     windows = (run for run in evidence.windows if run.state is not State.SUCCEEDED)
     if calls := [run for run in (*later, *windows) if has_unknown_outcome(job, run)]:
-        return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, max(calls, key=_creation_order)
+        return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, max(calls, key=creation_order)
 
     # Without its first run, only a failure proves that no deleted success still counts.
     is_complete = not evidence.expired or any(run.original_fire_time is None for run in runs)
@@ -190,7 +190,7 @@ def _find_undone_state(
     return PeriodState.DROPPED, Cause.BEFORE_CREATION if is_early else Cause.NO_RUN, None
 
 
-def _creation_order(run: Execution) -> tuple[Millis, Millis, Millis]:
+def creation_order(run: Execution) -> tuple[Millis, Millis, Millis]:
     """Order runs by creation. An inherited period's run is created long after its fire time."""
     wait, ended = run.parent_wait, run.finished_at or MAX_INSTANT
     return min(max(run.fire_time, wait.since if wait else 0), ended), ended, run.fire_time

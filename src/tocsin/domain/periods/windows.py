@@ -4,7 +4,7 @@ from collections.abc import Iterable
 
 from msgspec.structs import replace
 
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
 from tocsin.domain.executions.since_windows import find_window
 from tocsin.domain.instant import Millis
@@ -15,13 +15,21 @@ from tocsin.domain.periods.parents import Standing, check_period
 from tocsin.domain.periods.reader import KeyPage, PeriodReader
 from tocsin.domain.periods.series import pack_times
 from tocsin.domain.periods.starts import find_period_start
-from tocsin.domain.periods.state import Cause, Period, PeriodState, has_unknown_outcome
+from tocsin.domain.periods.state import (
+    Cause,
+    Period,
+    PeriodState,
+    creation_order,
+    has_unknown_outcome,
+)
 
 MAX_COVERED = 1_000
 """Of a longer window, only this many of the newest periods are checked. The others stay open."""
 
 MAX_SEARCHED = 100
 """How many of the newest runs may move the start of a first or late window."""
+
+_COVERED = frozenset({PeriodState.DONE, PeriodState.UNCERTAIN})
 
 
 def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Execution:
@@ -46,6 +54,17 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
     covered = _list_covered(reader, job, floor, before)
     # A later window may be from a wrong clock.
     return max((one.key.time for one in covered if one.decided_by in one.runs), default=floor)
+
+
+def is_overtaken(run: Execution, period: Period) -> bool:
+    """Whether another call has done a run's period, or may have, while the run was waiting.
+
+    A user's ``--for`` runs regardless. ``period`` is as it would be without the run.
+    """
+    if period.state not in _COVERED or run.trigger is TriggerKind.MANUAL:
+        return False
+    ended_at = period.decided_by and period.decided_by.finished_at
+    return (ended_at or 0) > creation_order(run)[0]
 
 
 def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Period) -> Millis:
@@ -83,7 +102,7 @@ def _list_covered(reader: PeriodReader, job: Job, since: Millis, end: Millis) ->
     return [
         period
         for period in reader.load_periods(job, [key for key in keys if not key.variant]).values()
-        if period.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
+        if period.state in _COVERED
         and (
             period.key.is_regular
             or period.reason is Cause.WINDOW
@@ -94,7 +113,7 @@ def _list_covered(reader: PeriodReader, job: Job, since: Millis, end: Millis) ->
 
 def _is_taken_from(call: Execution, period: Period) -> bool:
     """Whether another run is doing a period in a call's window, or may have done it since."""
-    if period.state not in {PeriodState.DONE, PeriodState.UNCERTAIN}:
+    if period.state not in _COVERED:
         return period.state is PeriodState.IN_PROGRESS
     run = period.decided_by
     return run is not None and run.id != call.id and (run.finished_at or 0) >= call.fire_time

@@ -118,25 +118,20 @@ class ClaimTransaction:
         while candidates:
             candidates = self._claim_candidates(candidates)
         admission = self._admit_pool_waiters() if pools_in_use or self._waiters else None
-        ended = self._closed
-        if ended:
+        request, now = self._request, self._request.now
+        claims = self._bind_claims()
+        if ended := self._closed:
             record_outcomes(
                 self._tx,
                 ended,
                 node=self._request.incarnation,
                 running=self._jobs_catching_up(ended),
             )
-        request, now = self._request, self._request.now
         postpone_unprocessable_work(
             self._conn, self._broken_timers, self._broken_executions, now + PLAN_RETRY_DELAY
         )
         if self._completed:
             self._count_completed_jobs()
-        claims = self._claims
-        if self._replaced_jobs:
-            # A claim from an earlier round may have been replaced since.
-            ended_ids = {execution.id for execution in ended}
-            claims = [claim for claim in claims if claim.execution.id not in ended_ids]
         due = self._statements.next_due(
             self._conn, after=now, busy=request.busy_lanes, kinds=self._kinds
         )
@@ -146,7 +141,7 @@ class ClaimTransaction:
         if (retry_at := now + 1 if self._children and self._more else self._retry_at) is not None:
             due = due._replace(exact=min(retry_at, due.exact or retry_at))
         return ClaimResult(
-            claims=bind_claims(self._tx, claims, self._windowed, now),
+            claims=claims,
             closed=ended,
             completed=self._completed,
             more=self._more,
@@ -158,6 +153,19 @@ class ClaimTransaction:
             resume_at=None if request.scope is None else min(self._left_from, default=None),
             large_definitions=self._budget.sizes,
         )
+
+    def _bind_claims(self) -> list[Claim]:
+        """Give the claims their parameters and windows, and return those that are to start."""
+        claims, now = self._claims, self._request.now
+        if self._replaced_jobs:
+            # A claim from an earlier round may have been replaced since.
+            ended_ids = {execution.id for execution in self._closed}
+            claims = [claim for claim in claims if claim.execution.id not in ended_ids]
+        claims, overtaken = bind_claims(self._tx, claims, self._windowed, now)
+        if overtaken:
+            self._closed += overtaken
+            self._retry_at = now + 1  # Other runs may be queued behind them.
+        return claims
 
     def _admit_pool_waiters(self) -> PoolAdmission:
         """Queue due executions in their pools, then claim as many as the pools' limits allow."""

@@ -5,7 +5,7 @@ from collections.abc import Container, Iterable, Sequence
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, select, update
 
-from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import context_to_text, update_context
 from tocsin.domain.executions.since_windows import (
     bind_context,
@@ -13,19 +13,27 @@ from tocsin.domain.executions.since_windows import (
     first_window_start,
     is_late,
 )
+from tocsin.domain.formats import SUPERSESSION
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import has_unknown_outcome
-from tocsin.domain.periods.windows import bind_covered_periods, find_first_start, find_late_start
+from tocsin.domain.periods.state import Period, has_unknown_outcome
+from tocsin.domain.periods.windows import (
+    bind_covered_periods,
+    find_first_start,
+    find_late_start,
+    is_overtaken,
+)
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
+from tocsin.store.sql.executions.unfinished import write_cancellations
 from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import health
 from tocsin.store.sql.maintenance.retention import load_successes_since
+from tocsin.store.sql.nodes.formats import has_node_before
 from tocsin.store.sql.periods.evidence import load_periods
 from tocsin.store.sql.periods.past_schedules import add_past_schedule
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -68,23 +76,31 @@ def find_windowed(candidates: Iterable[Job]) -> list[str]:
 
 def bind_claims(
     tx: Transaction, claims: list[Claim], windowed_ids: Container[str], now: Millis
-) -> list[Claim]:
-    """Store the parameters and windows of executions that were just claimed, and return them."""
+) -> tuple[list[Claim], list[Execution]]:
+    """Store the parameters and windows of executions that were just claimed.
+
+    Returns the claims, and the runs that have ended instead because a window has overtaken them.
+    """
     windowed = {
         claim.job.id: (claim.job, claim.execution.fire_time)
         for claim in claims
         if claim.job.id in windowed_ids
     }
     if not windowed and not any(claim.job.spec.params for claim in claims):
-        return claims
+        return claims, []
     conn, reader = tx.conn, read_periods_in(tx, now)
     covered = _load_covered(conn, reader, windowed)
-    bound, rows = [], []
+    bound, rows, overtaken = [], [], []
     for claim in claims:
         run = bind_context(claim.execution, claim.job, covered.get(claim.job.id))
         is_new = find_window(claim.execution) is None and find_window(run) is not None
         if is_new and is_late(run) and covered[claim.job.id] >= run.logical_time:
-            run = _bind_late_run(conn, reader, run, claim.job)
+            period = _load_period_without(conn, reader, run, claim.job)
+            if is_overtaken(run, period):
+                overtaken.append(replace(claim.execution, owner=None))
+                continue
+            since = find_late_start(reader, claim.job, run, period)
+            run = replace(run, context=update_context(run.context, since=since))
         if claim.job.spec.after:
             run = bind_covered_periods(reader, run, claim.job)
         bound.append(Claim(execution=run, job=claim.job))
@@ -92,18 +108,23 @@ def bind_claims(
             rows.append({"run": run.id, "text": context_to_text(run.context)})
     if rows:
         conn.execute(_SET_CONTEXT, rows)
-    return bound
+    return bound, _supersede(conn, overtaken, now) if overtaken else []
 
 
-def _bind_late_run(conn: Connection, reader: PeriodReader, run: Execution, job: Job) -> Execution:
-    """Set the window of a run whose time the job has covered."""
+def _supersede(conn: Connection, runs: Sequence[Execution], now: Millis) -> list[Execution]:
+    reason = Reason.CHANGED if has_node_before(conn, SUPERSESSION.format) else Reason.SUPERSEDED
+    return write_cancellations(conn, runs, reason, now)
+
+
+def _load_period_without(
+    conn: Connection, reader: PeriodReader, run: Execution, job: Job
+) -> Period:
+    """Load a claimed run's period as it would be without unfinished runs."""
     key = reader.find_periods_of(job, [run])[run.id]
     ended = [other for other in load_runs(conn, job.id, [key]) if not other.live]
-    period = load_periods(
+    return load_periods(
         conn, job, [key], ended, for_children=False, list_unstarted=lambda _: [], now=reader.now
     )[key]
-    since = find_late_start(reader, job, run, period)
-    return replace(run, context=update_context(run.context, since=since))
 
 
 def begin_windows(tx: Transaction, job_ids: Sequence[str], now: Millis) -> None:
