@@ -20,13 +20,13 @@ from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.domain.jobs.model import DeliveryMode, JobSpec, Overlap
+from tocsin.domain.jobs.model import DeliveryMode, JobSpec, JobStatus, Overlap
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.state import PeriodState
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import NewJob
-from tocsin.store.sql.periods import runs
+from tocsin.store.sql.periods import past_schedules, runs
 
 WINDOWED = HttpTarget(url="https://example.com/pay?since={{ since }}")
 ON_ALL_RUNNERS = CommandTarget(
@@ -195,3 +195,34 @@ async def test_windows_in_an_unknown_time_zone_do_not_stop_claims(store, after):
         assert claims.keys() == {"load", "pay"}
         assert claims["pay"].execution.context.since is not None
         await record(store, end(claims["pay"], now), build.succeed(claims["load"], now), now=now)
+
+
+async def _reschedule(store, of, schedule, now):
+    timer = build.timer(of, after=now + DAY)
+    return await change(store, of, now=now, timer=timer, schedule=schedule)
+
+
+async def test_a_repeat_has_the_window_of_its_time_after_a_new_schedule(store):
+    pay = await add_hourly(store, target=WINDOWED)
+    await run_hours(store, build.succeed, build.succeed)
+    now = NOW + HOUR + MINUTE
+    pay = await _reschedule(store, pay, every(MINUTE), now)
+    await trigger(store, triggered(pay, now, original_fire_time=NOW + HOUR), now=now)
+    assert (await claim_one(store, now)).execution.context.since == NOW
+
+
+async def test_a_job_keeps_its_latest_schedules_until_it_is_purged(store, monkeypatch):
+    monkeypatch.setattr(past_schedules, "MAX_SIZE", 400)
+    pay = await add_hourly(store)
+    for number in range(1, 11):
+        pay = await _reschedule(store, pay, every(number * MINUTE), NOW + number)
+
+    def read(reader):
+        return [(until, old.interval) for until, old in reader.list_past_schedules(pay)]
+
+    kept = await store.read_periods(read, now=NOW)
+    assert 1 < len(kept) < 6
+    assert kept == [(NOW + n + 1, n * MINUTE) for n in range(10 - len(kept), 10)]
+    await change(store, pay, now=NOW + HOUR, status=JobStatus.DELETED)
+    await expire(store, NOW + DAY)
+    assert await store.read_periods(read, now=NOW) == []

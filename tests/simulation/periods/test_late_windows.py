@@ -4,9 +4,9 @@ import asyncio
 
 import pytest
 
-from tests.simulation.alerts.clock import from_rfc3339
+from tests.simulation.alerts.clock import EPOCH, from_rfc3339
 from tests.simulation.periods.site import story
-from tests.simulation.periods.world import STEP, short
+from tests.simulation.periods.world import STEP, at, short
 
 NIGHTLY, HOURLY, MONTHLY = "0 1 * * *", "0 * * * *", "0 1 13 * *"
 NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00", "01-15T01:00"]
@@ -148,3 +148,80 @@ async def test_an_inherited_period_begins_at_the_one_before(site, failed):
     await site.repair("import")
     await asyncio.sleep(3 * STEP)
     assert _last_window(site, "index") == (previous, left)
+
+
+@pytest.mark.parametrize("job", ["sync", "load"])
+@story
+async def test_a_backfill_after_a_finer_schedule_repeats_no_window(site, job):
+    await _add_chain(site)
+    await site.visit(*NIGHTS[:3])
+    await site.edit("load", schedule={"cron": "0 1,13 * * *"})
+    site.received.clear()
+    body = {"from": "2027-01-12T01:00:00Z", "to": "2027-01-14T01:00:00Z", "downstream": True}
+    status, _ = await site.send("POST", f"/jobs/{job}/backfills", body)
+    await asyncio.sleep(STEP)
+    assert (status, site.successes("sync")) == ({"sync": 422, "load": 202}[job], [])
+
+
+@story
+async def test_a_done_hour_inside_an_open_night_does_not_hide_the_hours_before(site):
+    await _add_chain(site)
+    await site.visit(NIGHTS[0])
+    await _pass_a_period(site, NIGHTS[1], NIGHTS[2])
+    await site.edit("load", schedule={"cron": HOURLY})
+    await site.trigger("sync", "2027-01-13T00:00:00Z")
+    await _repair(site)
+    assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
+
+
+@story
+async def test_a_repair_leaves_out_what_many_triggers_have_done(site):
+    await _add_chain(site)
+    await site.visit(NIGHTS[0], "01-12T12:00")
+    for _ in range(120):
+        await site.post("/jobs/sync/trigger")
+        await asyncio.sleep(1)
+    _, triggered_at = _last_window(site, "sync")
+    await _pass_a_period(site, NIGHTS[1], NIGHTS[2])
+    await _repair(site)
+    assert _last_window(site, "sync") == (triggered_at, NIGHTS[1])
+
+
+@story
+async def test_a_period_keeps_its_start_if_windows_are_added_after_the_new_schedule(site):
+    await site.add_job("load", NIGHTLY)
+    await site.visit(NIGHTS[0])
+    await _pass_a_period(site, NIGHTS[1], NIGHTS[2])
+    await site.edit("load", schedule={"cron": HOURLY})
+    await site.edit("load", target=site.definition("load", query=WINDOW)["target"])
+    await _repair(site)
+    assert _last_window(site, "load") == (NIGHTS[0], NIGHTS[1])
+
+
+@story
+async def test_the_first_scheduled_period_begins_at_the_last_trigger(site):
+    await _add_chain(site, None)
+    await site.visit("01-20T12:00")
+    await site.trigger("load")
+    _, triggered_at = _last_window(site, "sync")
+    await site.edit("load", schedule={"cron": "0 1 1,2 * *"})
+    await _pass_a_period(site, "02-01T01:00", "02-02T01:00")
+    await _repair(site)
+    assert _last_window(site, "sync") == (triggered_at, "02-01T01:00")
+
+
+@story
+async def test_a_window_does_not_expire_before_a_newer_failure_that_it_made_up_for(site):
+    await _add_chain(site, wait="5h")
+    await site.visit(NIGHTS[0])
+    site.failures["sync"] = 1
+    await site.visit(NIGHTS[1])
+    await _pass_a_period(site, NIGHTS[2], "01-14T01:55")
+    site.failures["sync"] = 1
+    await site.trigger("sync", "2027-01-13")
+    await site.trigger("load", "2027-01-14")
+    site.received.clear()
+    store = await site.world.deployment._open_store()
+    await store.delete_history(before=int((EPOCH + at("01-14T01:30")) * 1000), limit=500)
+    await site.repair("sync")
+    assert site.called() == []

@@ -55,6 +55,8 @@ def test_the_promises_hold_on(store, shape):
         ("windows", "skip:sync,break:sync,outage,incident"),
         ("default-windows", "pause:sync,fail:sync,outage,for:sync,incident"),
         ("default-windows", "pause:sync,fail:export,trigger:export,fail:sync,trigger:export"),
+        ("windows", "break:sync,edit:time,skip:sync,slow:sync,trigger:sync"),
+        ("default-windows", "pause:sync,break:sync,slow:export,trigger:sync,edit:time"),
         ("default-windows", "period,pause:sync,edit:time,break:sync,fail:sync"),
     ],
 )

@@ -257,7 +257,7 @@ class _Planner:
         """A period without a run needs no decision if the window of a repaired one will do it."""
         if not nodes[0].job.spec.target.uses_since:
             return
-        end = max((period.key.time for period in wanted if period.key.is_regular), default=0)
+        end = max((period.key.time for period in wanted if period.is_usual), default=0)
         for node in nodes:
             parents = (self._nodes[parent_id] for _, parent_id in node.parents)
             period = node.period

@@ -66,7 +66,7 @@ class PeriodReader(Protocol):
         """Return the fire time of a job's timer."""
 
     def list_past_schedules(self, job: Job) -> Sequence[PastSchedule]:
-        """Return the latest schedules that edits replaced while a job had windows, oldest first."""
+        """Return the latest schedules that edits of a job have replaced, oldest first."""
 
     def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
         """Return the unfinished, successful and uncertain runs that follow a time closely."""

@@ -79,6 +79,12 @@ class Period(Value, frozen=True, kw_only=True):
         return self.reason is Cause.WAITING or self.reason is Cause.BLOCKED
 
     @property
+    def is_usual(self) -> bool:
+        """Whether it is the job's usual work, without a custom body or parameters."""
+        key = self.key
+        return key.is_regular or not (key.variant or any(run.is_custom for run in self.runs))
+
+    @property
     def uncertain_call(self) -> Execution | None:
         """The newest run with an unknown outcome, if the period is uncertain."""
         return self.decided_by if self.state is PeriodState.UNCERTAIN else None

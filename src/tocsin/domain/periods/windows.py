@@ -51,7 +51,8 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
 
     ``floor`` is the earliest start, which limits the search.
     """
-    covered = _list_covered(reader, job, floor, before)
+    keys, _ = reader.find_keys(job, floor + 1, before - 1, limit=MAX_SEARCHED)
+    covered = _select_covered(reader, job, keys)
     # A later window may be from a wrong clock.
     return max((one.key.time for one in covered if one.decided_by in one.runs), default=floor)
 
@@ -84,8 +85,7 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     call = period.decided_by
     is_undone = period.state in {PeriodState.UNCERTAIN, PeriodState.OPEN}
     if not is_undone or call is None or (window := find_window(call)) is None:
-        covered = _list_covered(reader, job, start, end)
-        return max((one.key.time for one in covered), default=start)
+        return _skip_covered(reader, job, start, end)
     # New windows begin after that call, so only reruns can do its time. A retry or repair takes as
     # much of it as no other run has taken.
     start = window[0] if run.retry_of else max(window[0], start)
@@ -93,15 +93,25 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     return max((one.key.time for one in earlier if _is_taken_from(call, one)), default=start)
 
 
-def _list_covered(reader: PeriodReader, job: Job, since: Millis, end: Millis) -> list[Period]:
-    """List the newest periods with runs between two times that are done or uncertain.
+def _skip_covered(reader: PeriodReader, job: Job, start: Millis, end: Millis) -> Millis:
+    """Move a window's start past the periods that other runs have covered without a gap."""
+    keys, searched_from = reader.find_keys(job, start + 1, end - 1, limit=MAX_SEARCHED)
+    for period in _select_covered(reader, job, keys):
+        window = period.decided_by and find_window(period.decided_by)
+        if not window or window[0] <= max(start, searched_from - 1):
+            start = period.key.time
+    return start
+
+
+def _select_covered(reader: PeriodReader, job: Job, keys: Iterable[PeriodKey]) -> list[Period]:
+    """Return the periods of the usual work that are done or uncertain, oldest first.
 
     A triggered period counts only if a window has included it.
     """
-    keys, _ = reader.find_keys(job, since + 1, end - 1, limit=MAX_SEARCHED)
+    usual = sorted(key for key in keys if not key.variant)
     return [
         period
-        for period in reader.load_periods(job, [key for key in keys if not key.variant]).values()
+        for period in reader.load_periods(job, usual).values()
         if period.state in _COVERED
         and (
             period.key.is_regular

@@ -27,13 +27,13 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import revise_waiting_executions
-from tocsin.store.sql.executions.since_windows import revise_windows
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import READ_JOB
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs, timers
 from tocsin.store.sql.monitors.changes import save_monitor_updates
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches
+from tocsin.store.sql.periods.past_schedules import add_past_schedule
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.resources.users import (
     load_calendar_silences,
@@ -132,7 +132,10 @@ def _update_jobs(
             edited.append(job.id)
             if job.id in unfinished:
                 ended += revise_waiting_executions(conn, tx.statements, job, old.spec, now)
-            revise_windows(conn, job, old.spec, now)
+            if (
+                job.spec.target.uses_since
+            ):  # For all jobs, the copies of the days would be too many.
+                add_past_schedule(conn, job, old.spec.schedule, now)
             rows.append(_changed_columns(job))
             new_timers += [] if timer is None else [timer_row(timer)]
             before.append((old.status, sizes[old.id], namespace))

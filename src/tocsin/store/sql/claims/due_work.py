@@ -119,7 +119,6 @@ class ClaimTransaction:
             candidates = self._claim_candidates(candidates)
         admission = self._admit_pool_waiters() if pools_in_use or self._waiters else None
         request, now = self._request, self._request.now
-        claims = self._bind_claims()
         if ended := self._closed:
             record_outcomes(
                 self._tx,
@@ -127,6 +126,7 @@ class ClaimTransaction:
                 node=self._request.incarnation,
                 running=self._jobs_catching_up(ended),
             )
+        claims = self._bind_claims()  # After the outcomes, which may advance windows.
         postpone_unprocessable_work(
             self._conn, self._broken_timers, self._broken_executions, now + PLAN_RETRY_DELAY
         )
@@ -142,7 +142,7 @@ class ClaimTransaction:
             due = due._replace(exact=min(retry_at, due.exact or retry_at))
         return ClaimResult(
             claims=claims,
-            closed=ended,
+            closed=self._closed,
             completed=self._completed,
             more=self._more,
             wake_at=due.earliest,
@@ -163,6 +163,7 @@ class ClaimTransaction:
             claims = [claim for claim in claims if claim.execution.id not in ended_ids]
         claims, overtaken = bind_claims(self._tx, claims, self._windowed, now)
         if overtaken:
+            record_outcomes(self._tx, overtaken, node=self._request.incarnation)
             self._closed += overtaken
             self._retry_at = now + 1  # Other runs may be queued behind them.
         return claims

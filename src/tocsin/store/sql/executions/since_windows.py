@@ -136,10 +136,8 @@ def begin_windows(tx: Transaction, job_ids: Sequence[str], now: Millis) -> None:
 
 def revise_windows(conn: Connection, job: Job, old: JobSpec, now: Millis) -> None:
     """Apply an edit: remember a replaced schedule, and begin anew if ``{{ since }}`` is added."""
-    has_windows, had_windows = job.spec.target.uses_since, old.target.uses_since
-    if has_windows or had_windows:
-        add_past_schedule(conn, job, old.schedule, now)
-    if has_windows and not had_windows:
+    add_past_schedule(conn, job, old.schedule, now)
+    if job.spec.target.uses_since and not old.target.uses_since:
         conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
 
 

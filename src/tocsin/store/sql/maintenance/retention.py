@@ -75,12 +75,16 @@ _IS_FOR_EARLIER_PERIODS = or_(
     executions.c.original_fire_time.is_not(None), executions.c.context.contains('"since":')
 )
 CAN_BE_DELETED = case(
-    (_IS_FOR_EARLIER_PERIODS & _MAY_HAVE_SUCCEEDED, ENDED_BEFORE & ~_OUTLASTING_FAILURE.exists()),
+    (
+        _IS_FOR_EARLIER_PERIODS & _MAY_HAVE_SUCCEEDED,
+        (executions.c.finished_at < bindparam("before")) & ~_OUTLASTING_FAILURE.exists(),
+    ),
     else_=ENDED_BEFORE,
 )
 """Like ``ENDED_BEFORE``, for a deletion that begins after an id.
 
 A rerun or a window stays as long as an earlier failure of its job, whose period would look open.
+It counts from its end, because such a failure may also have been created after it.
 """
 
 

@@ -13,11 +13,13 @@ from tocsin.domain.executions.since_windows import window_includes
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey, group_by_period
+from tocsin.domain.periods.starts import find_schedule_at
 from tocsin.domain.periods.state import Cause, Evidence, Period, PeriodState, derive_period
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.jobs.tables import timers
 from tocsin.store.sql.maintenance.retention import load_successes_since
+from tocsin.store.sql.periods.past_schedules import load_past_schedules
 from tocsin.store.sql.periods.runs import (
     WINDOWS_READ,
     load_scheduled_runs,
@@ -57,7 +59,7 @@ def load_periods(
     periods = {key: derive_period(job, key, found) for key, found in evidence.items()}
     undecided = sorted(key for key, period in periods.items() if period.state not in _DECIDED)
     if job.spec.target.uses_since:
-        _add_windows(conn, job, evidence, undecided)
+        _add_windows(conn, job, evidence, [key for key in undecided if periods[key].is_usual])
     if orphans := [key for key in undecided if not _has_first_run(evidence[key])]:
         _add_surroundings(conn, job, evidence, orphans, now)
         for key in set(list_unstarted(job)).intersection(orphans):
@@ -91,14 +93,9 @@ def _merge_accepted_variants(
 def _add_windows(
     conn: Connection, job: Job, evidence: dict[PeriodKey, Evidence], keys: Sequence[PeriodKey]
 ) -> None:
-    usual = [
-        key
-        for key in keys
-        if key.is_regular or not (key.variant or any(run.is_custom for run in evidence[key].runs))
-    ]
-    windows = load_windows(conn, job, [key.time for key in usual])
+    windows = load_windows(conn, job, [key.time for key in keys])
     ends = [run.logical_time for run in windows]
-    for key in usual:
+    for key in keys:
         start = bisect_left(ends, key.time)
         own = {run.id for run in evidence[key].runs}
         waits = (run.parent_wait for run in evidence[key].runs)
@@ -148,9 +145,15 @@ def _add_surroundings(
 
 
 def _find_rescheduled(conn: Connection, job: Job, times: Sequence[Millis]) -> set[Millis]:
-    """Return the times that the schedule no longer has, and those next to a run for such a time."""
+    """Return the times that only one of two schedules has, and those next to a run for one."""
     schedule = job.spec.schedule
-    found = {time for time in times if time >= job.created_at and not schedule.fires_at(time)}
+    past = load_past_schedules(conn, job.id) if job.spec.target.uses_since else []
+    found = {
+        time
+        for time in times
+        if time >= job.created_at
+        and not (schedule.fires_at(time) and find_schedule_at(job, past, time).fires_at(time))
+    }
     for run in _load_neighbours(conn, job, times):
         if not schedule.fires_at(run.fire_time):
             found.add(schedule.next_after(run.fire_time) or 0)

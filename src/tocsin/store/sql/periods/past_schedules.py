@@ -1,4 +1,4 @@
-"""The earlier schedules of jobs with ``{{ since }}``: see ``domain.periods.starts``.
+"""The earlier schedules of jobs, for ``{{ since }}``: see ``domain.periods.starts``.
 
 Each job has one metadata key, with a line of JSON for each schedule.
 """
@@ -14,7 +14,7 @@ from tocsin.domain.jobs.codec import json_text
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.schedule import Schedule, schedule_from_json
-from tocsin.store.sql.common.metadata_keys import get_metadata, swap_metadata
+from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata
 from tocsin.store.sql.common.rows import UNREADABLE
 from tocsin.store.sql.common.tables import facts
 
@@ -25,13 +25,15 @@ _PREFIX = "past_schedules/"
 
 
 def add_past_schedule(conn: Connection, job: Job, old: Schedule, now: Millis) -> None:
-    """Record the schedule that an edit replaces, if it differs. The caller has locked the job."""
-    if old == job.spec.schedule:
+    """Record the repeating schedule that an edit replaces. The caller has locked the job."""
+    if old == job.spec.schedule or old.is_once:
         return
-    earlier = get_metadata(conn, _PREFIX + job.id) or ""
-    if len(earlier) > MAX_SIZE:
-        earlier = earlier[-MAX_SIZE:].partition("\n")[2]
-    swap_metadata(conn, _PREFIX + job.id, f"{earlier}{json_text([now, old.to_stored_json()])}\n")
+    stored = get_metadata(conn, _PREFIX + job.id)
+    kept = stored or ""
+    if len(kept) > MAX_SIZE:
+        kept = kept[-MAX_SIZE:].partition("\n")[2]
+    line = json_text([now, old.to_stored_json()])
+    set_metadata(conn, _PREFIX + job.id, f"{kept}{line}\n", if_value=stored)
 
 
 def load_past_schedules(conn: Connection, job_id: str) -> list[PastSchedule]:
