@@ -1,6 +1,7 @@
 """A run for a period that a later window has passed gets exactly that period's time."""
 
 import asyncio
+from itertools import pairwise
 
 import pytest
 
@@ -13,14 +14,18 @@ NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00", "01-15T01:00"]
 WINDOW = "?since={{ since }}"
 
 
+def _windows(site, job):
+    calls = (call for call in site.received if call.job == job and call.succeeded)
+    return [(short(from_rfc3339(call.query["since"])), short(call.fire_time)) for call in calls]
+
+
 def _last_window(site, job):
-    call = [call for call in site.received if call.job == job and call.succeeded][-1]
-    return short(from_rfc3339(call.query["since"])), short(call.fire_time)
+    return _windows(site, job)[-1]
 
 
-async def _add_chain(site, schedule=NIGHTLY, wait="10s"):
+async def _add_chain(site, schedule=NIGHTLY, wait="10s", **fields):
     await site.add_job("load", schedule)
-    await site.add_job("sync", after=["load"], query=WINDOW, wait=wait)
+    await site.add_job("sync", after=["load"], query=WINDOW, wait=wait, **fields)
 
 
 async def _pass_a_period(site, failed, following):
@@ -225,3 +230,80 @@ async def test_a_window_does_not_expire_before_a_newer_failure_that_it_made_up_f
     await store.delete_history(before=int((EPOCH + at("01-14T01:30")) * 1000), limit=500)
     await site.repair("sync")
     assert site.called() == []
+
+
+@story
+async def test_a_backfill_of_paused_nights_does_all_their_time_after_a_finer_schedule(site):
+    await _add_chain(site)
+    await site.visit(NIGHTS[0])
+    for job in ("sync", "load"):
+        await site.act(f"/jobs/{job}/pause")
+    await site.visit("01-14T12:00")
+    for job in ("load", "sync"):
+        await site.act(f"/jobs/{job}/resume")
+    await site.visit(NIGHTS[3])
+    await site.edit("load", schedule={"cron": HOURLY})
+    site.received.clear()
+    await site.backfill("load", NIGHTS[0], NIGHTS[3], downstream=True)
+    await asyncio.sleep(10 * STEP)
+    assert _windows(site, "sync") == list(pairwise(NIGHTS[:3]))
+
+
+@story
+async def test_a_backfill_is_refused_if_the_first_window_has_only_a_part_of_a_period(site):
+    await site.add_job("sync", NIGHTLY, query=WINDOW)
+    await site.visit(NIGHTS[0])
+    await site.edit("sync", schedule={"cron": "0 13 * * *"})
+    body = {"from": "2027-01-10T00:00:00Z", "to": "2027-01-12T00:00:00Z"}
+    status, problem = await site.send("POST", "/jobs/sync/backfills", body)
+    assert (status, "another schedule" in problem["detail"]) == (422, True)
+
+
+@pytest.mark.parametrize("remedy", ["repair", "--for", "backfill", "bulk"])
+@story
+async def test_a_failed_night_before_the_creation_keeps_its_start(site, remedy):
+    await site.add_job("sync", NIGHTLY, query=WINDOW)
+    await site.visit(NIGHTS[0])
+    site.failures["sync"] = 1
+    await site.backfill("sync", "01-09T01:00", "01-11T01:00")
+    await site.edit("sync", schedule={"cron": HOURLY})
+    await {
+        "repair": lambda: site.repair("sync"),
+        "--for": lambda: site.trigger("sync", "2027-01-09T01:00:00Z"),
+        "backfill": lambda: site.backfill("sync", "01-09T01:00", "01-09T01:00"),
+        "bulk": site.retry_all,
+    }[remedy]()
+    assert _last_window(site, "sync") == ("01-08T01:00", "01-09T01:00")
+
+
+@story
+async def test_a_custom_run_has_the_window_of_its_time_after_a_new_schedule(site):
+    query, params = WINDOW + "&region={{ param.region }}", {"region": {"default": "all"}}
+    await site.add_job("sync", NIGHTLY, query=query, params=params)
+    await site.visit(*NIGHTS[:3])
+    await site.edit("sync", schedule={"cron": HOURLY})
+    await site.trigger("sync", "2027-01-13T01:00:00Z", params={"region": "north"})
+    assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
+
+
+@pytest.mark.parametrize("remedy", ["release", "repair", "bulk"])
+@story
+async def test_runs_that_wait_in_a_pool_process_each_time_once(site, remedy):
+    await site.require("PUT", "/pools/db", {"concurrency": 1})
+    await _add_chain(site, wait="5d", pool="db")
+    await site.add_job("report", after=["sync"], wait="5d")
+    await site.visit(NIGHTS[0])
+    await _pass_a_period(site, NIGHTS[1], "01-14T00:59")
+    await site.post("/pools/db/pause")
+    await site.visit(NIGHTS[2])
+    await {
+        "release": lambda: site.trigger("load", "2027-01-13"),
+        "repair": lambda: site.repair("load"),
+        "bulk": site.retry_all,
+    }[remedy]()
+    await site.act("/pools/db/resume")
+    await asyncio.sleep(4 * STEP)
+    await site.visit(NIGHTS[3])
+    windows = sorted(_windows(site, "sync"))
+    assert [start for start, _ in windows] == ["01-11T01:00", *(end for _, end in windows[:-1])]
+    assert (sorted(site.successes("report")), await site.down()) == (NIGHTS, {})

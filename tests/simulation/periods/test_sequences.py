@@ -49,6 +49,8 @@ def test_the_promises_hold_on(store, shape):
         ("chain", "skip:load,pause:dump,period"),
         ("standby", "fail:ship,kill:backup,period"),
         ("standby", "pause:backup,break:backup,all-downstream:backup,resume,pause:backup"),
+        ("diamond", "fail:root,edit:time,outage,all-downstream:left,edit:time"),
+        ("child-windows", "break:sync,outage,edit:time,incident"),
         ("windows", "skip:sync,fail:sync,period"),
         ("windows", "fail:export,pause:sync,fail:export,downstream:sync"),
         ("windows", "pause:sync,edit:time,fail:sync,edit:time,all:sync"),

@@ -23,7 +23,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.repeats import repeat_context
-from tocsin.domain.periods.starts import find_schedule_at
+from tocsin.domain.periods.starts import find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 
 
@@ -144,9 +144,12 @@ def _build_run(
     if checked:
         wait = ParentWait(since=now, until=now, needs=tuple(check.need for check in checked))
         context = update_context(context, wait=wait)
-    if job.spec.target.uses_since and _defines_period(backfill, period):
-        schedule = find_schedule_at(job, reader.list_past_schedules(job), backfill.created_at)
-        context = update_context(context, period_start=period_start(schedule, key.time))
+    if job.spec.target.uses_since and not backfill.repair:
+        past = reader.list_past_schedules(job)
+        was_due = period.runs or (key.time >= job.created_at and was_scheduled(job, past, key.time))
+        if period.state is PeriodState.DONE or backfill.variant or not was_due:
+            schedule = find_schedule_at(job, past, backfill.created_at)
+            context = update_context(context, period_start=period_start(schedule, key.time))
     salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
     return Execution(
         id=execution_id(job.id, now, salt),
@@ -166,9 +169,3 @@ def _build_run(
         input=None if before is None else before.input,
         context=update_context(context, repair=backfill.repair),
     )
-
-
-def _defines_period(backfill: Backfill, period: Period) -> bool:
-    """Whether the schedule of the request decides where a period begins: it is new, or repeated."""
-    was_due = any(run.trigger is TriggerKind.SCHEDULE for run in period.runs)
-    return not backfill.repair and (period.state is PeriodState.DONE or not was_due)

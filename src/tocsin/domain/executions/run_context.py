@@ -25,7 +25,7 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     since: Millis | None = None
     """The value of ``{{ since }}``, from the first attempt on."""
     period_start: Millis | None = None
-    """The scheduled time before a backfill's period, under the schedule of its request."""
+    """Where a period begins that a backfill adds or repeats, under the schedule of its request."""
     wait: ParentWait | None = None
     partial: bool = False
     """Whether a run has its own body or parameters, and so does not cover its window or period."""

@@ -1,6 +1,7 @@
 """Whether a job's parents have done what one of its periods needs."""
 
 from collections.abc import Sequence
+from contextlib import suppress
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -23,7 +24,9 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.monitors import list_standbys, load_monitor_periods
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.starts import find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.schedule.nominal_times import paired_time
 from tocsin.domain.sources.deadlines import hold_standby
 
 MAX_DEPTH = 50
@@ -77,6 +80,8 @@ def check_parents(
             need = replace(before, name=need.name)
         elif origin is not None and not need.standby:
             need = _pair_inherited(reader, job, need, parent, (origin, key))
+        elif job.created_at <= key.time <= (parent.rescheduled_at or -1):
+            need = _pair_as_it_was(reader, job, need, parent, key.time)
         if need.since is not None and need.since == parent.last_period:
             need = _pair_across_edit(reader, need, parent)
         same = before is not None and before.met and before.same_period(need)
@@ -113,6 +118,22 @@ def _is_final(recorded: Need, parent: LinkedParent) -> bool:
     """Whether a need stays as recorded: rescheduling a job does not pair a due period anew."""
     was_due = (recorded.period or 0) <= (parent.rescheduled_at or -1)
     return recorded.after is not None or (was_due and isinstance(parent.subject, Job))
+
+
+def _pair_as_it_was(
+    reader: PeriodReader, job: Job, need: Need, parent: LinkedParent, time: Millis
+) -> Need:
+    """Pair a period that was due but never began to wait, by the schedules of its time."""
+    subject = parent.subject
+    if not isinstance(subject, Job) or not (past := reader.list_past_schedules(subject)):
+        return need
+    own, period = reader.list_past_schedules(job), None
+    with suppress(ValueError):  # An unknown time zone.
+        schedules = find_schedule_at(job, own, time), find_schedule_at(subject, past, time)
+        period = paired_time(*schedules, time) if was_scheduled(job, own, time) else None
+    if period is None or period <= subject.created_at or not was_scheduled(subject, past, period):
+        return need
+    return replace(need, period=period, since=None)
 
 
 def _pair_across_edit(reader: PeriodReader, need: Need, parent: LinkedParent) -> Need:

@@ -27,7 +27,7 @@ def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Mi
 
     A time at which the job was not due belongs to its present schedule.
     """
-    if not _fires_at(find_schedule_at(job, past, end), end):
+    if not was_scheduled(job, past, end):
         return period_start(job.spec.schedule, end)
     schedules = [*past, PastSchedule(MAX_INSTANT, job.spec.schedule)]
     for position, (until, schedule) in reversed(list(enumerate(schedules))):
@@ -37,7 +37,8 @@ def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Mi
     return job.created_at if job.created_at < end else period_start(schedules[0].schedule, end)
 
 
-def _fires_at(schedule: Schedule, time: Millis) -> bool:
+def was_scheduled(job: Job, past: Sequence[PastSchedule], time: Millis) -> bool:
+    """Whether a time belongs to the schedule that the job had then."""
     with suppress(ValueError):  # A time zone that this node does not know must not stop its claims.
-        return schedule.fires_at(time)
+        return find_schedule_at(job, past, time).fires_at(time)
     return False

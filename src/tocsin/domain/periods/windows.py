@@ -60,9 +60,9 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
 def is_overtaken(run: Execution, period: Period) -> bool:
     """Whether another call has done a run's period, or may have, while the run was waiting.
 
-    A user's ``--for`` runs regardless. ``period`` is as it would be without the run.
+    A user's ``--for`` or custom run starts regardless. ``period`` is as it would be without it.
     """
-    if period.state not in _COVERED or run.trigger is TriggerKind.MANUAL:
+    if period.state not in _COVERED or run.trigger is TriggerKind.MANUAL or run.is_custom:
         return False
     ended_at = period.decided_by and period.decided_by.finished_at
     return (ended_at or 0) > creation_order(run)[0]
@@ -71,16 +71,17 @@ def is_overtaken(run: Execution, period: Period) -> bool:
 def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Period) -> Millis:
     """Return where the window of a run begins whose period the job's windows have passed.
 
-    A repeat takes the whole period, and any other run what is left of it. ``period`` is as it would
-    be without the run.
+    A repeat or custom run takes the whole period, and any other run what is left of it. ``period``
+    is as it would be without the run.
     """
-    end, start = run.logical_time, (run.context or NO_CONTEXT).period_start
+    end, contexts = run.logical_time, (one.context or NO_CONTEXT for one in (run, *period.runs))
+    start = next((one.period_start for one in contexts if one.period_start is not None), None)
     if period.key.trigger_id:  # No schedule has its start, but the window that passed it has.
         windows = filter(None, map(find_window, reader.list_later_windows(job, end)))
         start = next((since for since, until in windows if since < end < until), None)
     if start is None:
         start = find_period_start(job, reader.list_past_schedules(job), end)
-    if period.state is PeriodState.DONE and period.key.is_regular:
+    if run.is_custom or (period.state is PeriodState.DONE and period.key.is_regular):
         return start
     call = period.decided_by
     is_undone = period.state in {PeriodState.UNCERTAIN, PeriodState.OPEN}

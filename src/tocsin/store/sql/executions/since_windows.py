@@ -6,7 +6,7 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, select, update
 
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
-from tocsin.domain.executions.run_context import context_to_text, update_context
+from tocsin.domain.executions.run_context import NO_CONTEXT, context_to_text, update_context
 from tocsin.domain.executions.since_windows import (
     bind_context,
     find_window,
@@ -93,7 +93,7 @@ def bind_claims(
     bound, rows, overtaken = [], [], []
     for claim in claims:
         run = bind_context(claim.execution, claim.job, covered.get(claim.job.id))
-        is_new = find_window(claim.execution) is None and find_window(run) is not None
+        is_new = claim.job.id in covered and (claim.execution.context or NO_CONTEXT).since is None
         if is_new and is_late(run) and covered[claim.job.id] >= run.logical_time:
             period = _load_period_without(conn, reader, run, claim.job)
             if is_overtaken(run, period):

@@ -9,7 +9,8 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, select
 
 from tocsin.domain.executions.model import Execution
-from tocsin.domain.executions.since_windows import window_includes
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.executions.since_windows import period_start, window_includes
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey, group_by_period
@@ -105,7 +106,16 @@ def _add_windows(
             for run in windows[start : start + 2 * WINDOWS_READ]
             if run.id not in own and window_includes(run, key.time, was_released=was_released)
         ]
-        evidence[key] = replace(evidence[key], windows=found)
+        if key.is_regular and not own and found and all(_cuts(run, job, key) for run in found):
+            evidence[key] = replace(evidence[key], rescheduled=True)
+        else:
+            evidence[key] = replace(evidence[key], windows=found)
+
+
+def _cuts(run: Execution, job: Job, key: PeriodKey) -> bool:
+    """Whether a job's earliest window begins inside a period that only a later schedule has."""
+    since = (run.context or NO_CONTEXT).since or 0
+    return since < job.created_at and period_start(job.spec.schedule, key.time) < since
 
 
 def _add_surroundings(
@@ -140,7 +150,7 @@ def _add_surroundings(
             runs=runs,
             unplanned=key.is_regular and key.time in unplanned,
             expired=key.time < known_from,
-            rescheduled=key.time in rescheduled,
+            rescheduled=evidence[key].rescheduled or key.time in rescheduled,
         )
 
 

@@ -1,4 +1,4 @@
-"""The earlier schedules of jobs, for ``{{ since }}``: see ``domain.periods.starts``.
+"""The earlier schedules of jobs: see ``domain.periods.starts``.
 
 Each job has one metadata key, with a line of JSON for each schedule.
 """

@@ -70,6 +70,7 @@ class SqlPeriodReader(PeriodReader):
         self._runs: dict[str, tuple[Collection[PeriodKey], Sequence[Execution]]] = {}
         """Preloaded periods and their runs, by job id."""
         self._parents: dict[str, Sequence[LinkedParent]] = {}
+        self._schedules: dict[str, Sequence[PastSchedule]] = {}
         self._children: dict[tuple[str, int], Sequence[Job]] = {}
         self._results: dict[tuple[str, Need], bool] = {}
         self._monitors: dict[str, MonitorResults] = {}
@@ -140,7 +141,9 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def list_past_schedules(self, job: Job) -> Sequence[PastSchedule]:
-        return load_past_schedules(self._conn, job.id)
+        if job.id not in self._schedules:
+            self._schedules[job.id] = load_past_schedules(self._conn, job.id)
+        return self._schedules[job.id]
 
     @override
     def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:
