@@ -199,6 +199,7 @@ async def test_a_period_keeps_its_start_if_windows_are_added_after_the_new_sched
     await _pass_a_period(site, NIGHTS[1], NIGHTS[2])
     await site.edit("load", schedule={"cron": HOURLY})
     await site.edit("load", target=site.definition("load", query=WINDOW)["target"])
+    site.received.clear()
     await _repair(site)
     assert _last_window(site, "load") == (NIGHTS[0], NIGHTS[1])
 

@@ -367,7 +367,12 @@ class User(Namespace):
             return []
         since = from_rfc3339(call.query["since"])
         ended = [earlier for earlier in self.history.calls if earlier.ended <= call.started]
-        done = {earlier.work for earlier in ended if earlier.succeeded and earlier.responded}
+        done, own = set(), {one.execution: one.fire_time for one in self.received}
+        for earlier in ended:
+            if earlier.succeeded and earlier.responded:
+                done.add(earlier.work)
+            elif earlier.responded and own[earlier.execution] == earlier.fire_time:
+                done.discard(earlier.work)  # The repeat that a person asked for has failed.
         repeats = (run for run in self.history.named if run.may_repeat and run.at <= call.started)
         for run in repeats:  # A person who asks for a repeat does not accept the earlier result.
             if not any(last.work == run.work and last.started >= run.at for last in ended):

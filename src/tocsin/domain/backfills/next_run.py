@@ -43,7 +43,7 @@ def take_turn(
     now, key = reader.now, backfill.next_key
     assert key is not None  # noqa: S101  # it is running
     period = reader.load_periods(job, [key])[key]
-    checked = check_period(reader, job, period) if backfill.awaits_parents else []
+    checked = _check_needs(reader, backfill, job, period)
     if _is_ahead(key.time, checked, parents):
         return _wait(backfill, Wait.PARENT, now)
     unmet = [check for check in checked if check.standing is not Standing.MET]
@@ -66,6 +66,19 @@ def take_turn(
         record = close_execution(run, State.SKIPPED, Reason.NOT_NEEDED, now)
         return Turn(leave_out_next(backfill, now), record)
     return _give_up(backfill, run, stuck, parents, now) if stuck else Turn(backfill, run)
+
+
+def _check_needs(
+    reader: PeriodReader, backfill: Backfill, job: Job, period: Period
+) -> list[CheckedNeed]:
+    """A job's own backfill ignores parents, but a standby does not repeat its monitor's work."""
+    if backfill.awaits_parents:
+        return check_period(reader, job, period)
+    is_standby = any(parent.standby for parent in job.spec.after)
+    if not is_standby or backfill.all or backfill.variant or period.key.time < job.created_at:
+        return []
+    checked = check_period(reader, job, period)
+    return [one for one in checked if one.need.standby and one.standing is Standing.NOT_NEEDED]
 
 
 def _wait(backfill: Backfill, wait: Wait, now: Millis) -> Turn:
