@@ -90,6 +90,6 @@ def test_what_does_not_fit_is_refused_and_what_fits_is_applied(limited):
     invalid = file_of(200_000 if full else 2_000, {})
     response = server.client.post("/api/v1/plan", content=invalid, timeout=600)
     assert (response.status_code, len(response.json()["steps"])) == (200, 1_000)
-    count = 100_000 if full else 1_000
+    count = 200_000 if full else 1_000
     response = server.client.post("/api/v1/apply", content=file_of(count), timeout=600)
     assert [step["result"] for step in response.json()["steps"]] == ["created"] * count

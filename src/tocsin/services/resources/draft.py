@@ -185,6 +185,9 @@ class DraftStore:
                 return written[name]
             if kind in self._documents:
                 return self._documents[kind].get(name)
+            stored = self._indexes.get((kind, None))
+            if stored is not None and (namespace, name) not in stored:
+                return None  # On a busy node, a read for each new document takes most of the time.
         return await self._store.get_document(namespace, kind, name)
 
     async def index_documents(

@@ -1,7 +1,7 @@
 """Which owner, that is, which named set of files, defines each resource."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Self, TypeAlias, cast
 
 from tocsin.domain.errors import Conflict
@@ -14,6 +14,9 @@ from tocsin.services.resources.steps import Difference, Resource, Step, StepActi
 ResourceKey: TypeAlias = tuple[str, str, str]
 """The section, name and id of a resource."""
 
+Record: TypeAlias = Mapping[str, Mapping[str, str]]
+"""The ids of an owner's resources, by section and name. As keys, they take ten times the memory."""
+
 
 class Ownership:
     """The records of all owners, seen by the one whose files are applied, if they have one.
@@ -22,27 +25,33 @@ class Ownership:
     one of them drops it or takes it over.
     """
 
-    def __init__(self, records: Mapping[str, set[ResourceKey]], owner: str | None) -> None:
-        self._records = records
+    def __init__(self, records: Mapping[str, Record], owner: str | None) -> None:
+        self._records = {other: record for other, record in records.items() if other != owner}
         self._owner = owner
-        self._own = records.get(owner or "", set())
-        self._others: dict[ResourceKey, list[str]] = defaultdict(list)
-        for name, keys in records.items():
-            for key in keys if name != owner else ():
-                self._others[key].append(name)
+        self._own = set(_list_keys(records.get(owner or "", {})))
+        self._listed_by: dict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
+        """The other owners that list a name, by section."""
+        for other, record in self._records.items():
+            alone = (other,)
+            for section, ids in record.items():
+                listed = self._listed_by[section]
+                for name in ids:
+                    listed[name] = listed[name] + alone if name in listed else alone
 
     @classmethod
     async def load(cls, services: ResourceServices, scope: CallerScope, owner: str | None) -> Self:
         """Read the records. A key that is limited to tags sees none."""
-        records: dict[str, set[ResourceKey]] = {}
-        for one in await services.owners.with_scope(scope).list() if scope.sees_all_jobs else ():
-            owns = cast("dict[str, dict[str, str]]", one.data["owns"])
-            records[one.name] = {(of, *pair) for of, ids in owns.items() for pair in ids.items()}
-        return cls(records, owner)
+        stored = await services.owners.with_scope(scope).list() if scope.sees_all_jobs else ()
+        return cls({one.name: cast("Record", one.data["owns"]) for one in stored}, owner)
 
     def other_owners(self, kind: str, name: str, resource: Resource[Any] | None) -> Sequence[str]:
         """Return a resource's owners, except the one whose files are applied."""
-        return self._others.get((plural(kind), name, resource.id), ()) if resource else ()
+        return self._others_of((plural(kind), name, resource.id)) if resource else ()
+
+    def _others_of(self, key: ResourceKey) -> list[str]:
+        section, name, id_ = key
+        listing = self._listed_by[section].get(name, ())
+        return [other for other in listing if self._records[other][section][name] == id_]
 
     async def find_obsolete(
         self, handlers: Handlers, steps: Sequence[Step[Any]]
@@ -52,7 +61,7 @@ class Ownership:
         A resource that was recreated by hand, or has another owner too, is not among them.
         """
         defined = {(plural(step.kind), step.name) for step in steps}
-        removed = sorted(k for k in self._own if k[:2] not in defined and k not in self._others)
+        removed = sorted(k for k in self._own if k[:2] not in defined and not self._others_of(k))
         obsolete: list[Step[Any]] = []
         for kind, handler in reversed(list(handlers.items())):
             ids = {name: id_ for of, name, id_ in removed if of == plural(kind)}
@@ -71,14 +80,16 @@ class Ownership:
     async def refuse_renamed(self, handlers: Handlers, steps: Sequence[Step[Any]]) -> None:
         """Refuse each step that would duplicate a resource because somebody has renamed it."""
         defined = {step.before.id for step in steps if step.before}
-        defined |= {id_ for _, _, id_ in self._others}
+        absent = {id_ for _, _, id_ in self._own} - defined
+        for record in self._records.values():
+            absent.difference_update(*(ids.values() for ids in record.values()))
         for kind, handler in handlers.items():
             section = plural(kind)
             new = {step.name: step for step in steps if step.kind == kind and not step.before}
             missing = {
                 id_: new[name]
                 for of, name, id_ in self._own
-                if of == section and name in new and id_ not in defined
+                if of == section and name in new and id_ in absent
             }
             for id_, name in (await handler.find_renamed(missing)).items():
                 missing[id_].error = Conflict(
@@ -112,7 +123,7 @@ class Ownership:
         if self._owner is None:
             return {}
         listed = {_key(step, step.before) for step in steps if step.before}
-        ids = {key[:2]: key[2] for key in self._own if key in listed or key not in self._others}
+        ids = {key[:2]: key[2] for key in self._own if key in listed or not self._others_of(key)}
         taken: set[ResourceKey] = set()
         for step in steps:
             if step.error:
@@ -123,15 +134,16 @@ class Ownership:
             ids[plural(step.kind), step.name] = step.after.id
             if step.is_change:
                 taken.add(_key(step, step.after))
-        records = {self._owner: {(*key, id_) for key, id_ in ids.items()}}
-        records |= {
-            name: keys - taken for name, keys in self._records.items() if name != self._owner
-        }
-        return {
-            name: {"owns": _by_section(keys)}
-            for name, keys in records.items()
-            if keys != self._records.get(name, set())
-        }
+        own = {(*key, id_) for key, id_ in ids.items()}
+        records = {self._owner: _by_section(own)} if own != self._own else {}
+        for other in sorted({other for key in taken for other in self._others_of(key)}):
+            kept = (key for key in _list_keys(self._records[other]) if key not in taken)
+            records[other] = _by_section(kept)
+        return {name: {"owns": owns} for name, owns in records.items()}
+
+
+def _list_keys(record: Record) -> Iterator[ResourceKey]:
+    return ((section, *pair) for section, ids in record.items() for pair in ids.items())
 
 
 def _key(step: Step[Any], resource: Resource[Any]) -> ResourceKey:
