@@ -30,9 +30,10 @@ def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Mi
     if not was_scheduled(job, past, end):
         return period_start(job.spec.schedule, end)
     schedules = [*past, PastSchedule(MAX_INSTANT, job.spec.schedule)]
-    for position, (until, schedule) in reversed(list(enumerate(schedules))):
-        found = find_time_before(schedule, min(end, until + 1))
-        if found is not None and (position == 0 or found > schedules[position - 1].until):
+    began = [-1, *(one.until for one in past)]
+    for since, (until, schedule) in reversed(list(zip(began, schedules, strict=True))):
+        found = find_time_before(schedule, min(end, until + 1)) if since < end else None
+        if found is not None and found > since:
             return found
     return job.created_at if job.created_at < end else period_start(schedules[0].schedule, end)
 

@@ -132,9 +132,7 @@ def _update_jobs(
             edited.append(job.id)
             if job.id in unfinished:
                 ended += revise_waiting_executions(conn, tx.statements, job, old.spec, now)
-            if (
-                job.spec.target.uses_since
-            ):  # For all jobs, the copies of the days would be too many.
+            if job.spec.target.uses_since:  # Copying the days for every job would cost too much.
                 add_past_schedule(conn, job, old.spec.schedule, now)
             rows.append(_changed_columns(job))
             new_timers += [] if timer is None else [timer_row(timer)]
