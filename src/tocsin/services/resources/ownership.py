@@ -15,7 +15,7 @@ ResourceKey: TypeAlias = tuple[str, str, str]
 """The section, name and id of a resource."""
 
 Record: TypeAlias = Mapping[str, Mapping[str, str]]
-"""The ids of an owner's resources, by section and name. As keys, they take ten times the memory."""
+"""The ids of an owner's resources, by section and name. As keys, they take far more memory."""
 
 
 class Ownership:

@@ -17,8 +17,7 @@ from tocsin.domain.dependencies.pairing import (
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import MAX_INSTANT, Millis
-from tocsin.domain.jobs.codec import spec_from_json
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
@@ -28,10 +27,8 @@ from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.metadata_keys import has_prefix, lock_metadata
-from tocsin.store.sql.common.rows import UNREADABLE
 from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
 from tocsin.store.sql.dependencies.tables import UNFINISHED, job_parents
-from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.jobs.tables import jobs
 
 HAS_UNFINISHED_WORK = exists().where(has_prefix(UNFINISHED))
@@ -136,12 +133,13 @@ def note_new_jobs(tx: Transaction, new: Sequence[Job]) -> None:
             tx.dependency_work(job.created_at).children[job.id] = job
 
 
-def note_job_change(tx: Transaction, job: Job, old_name: str, old_spec: str, now: Millis) -> None:
-    """Note what an edit or a deletion means for a job as a child, and as a parent."""
-    try:
-        old = spec_from_json(parse_outline(old_spec))
-    except UNREADABLE:
-        old = None
+def note_job_change(
+    tx: Transaction, job: Job, old_name: str, old: JobSpec | None, now: Millis
+) -> None:
+    """Note what an edit or a deletion means for a job as a child, and as a parent.
+
+    ``old`` is ``None`` if the replaced definition is unreadable.
+    """
     if job.spec.after or old is None or old.after:
         tx.dependency_work(now).children[job.id] = job
     if job.status is JobStatus.DELETED:

@@ -332,7 +332,7 @@ class SqlJobs(SqlLargeWrites, JobStore):
             revise_windows(conn, job, old_spec, now)
         record_outcomes(tx, ended)
         self._signal_job_change(tx, job, status, now, audit)
-        note_job_change(tx, job, old.name, old.spec, now)
+        note_job_change(tx, job, old.name, old_spec, now)
         tx.counter_changes.update(changes)
         write_audit(conn, self._statements, audit)
         return ended

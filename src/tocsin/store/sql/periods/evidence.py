@@ -14,7 +14,7 @@ from tocsin.domain.executions.since_windows import period_start, window_includes
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey, group_by_period
-from tocsin.domain.periods.starts import find_schedule_at
+from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Evidence, Period, PeriodState, derive_period
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import CHUNK
@@ -162,7 +162,7 @@ def _find_rescheduled(conn: Connection, job: Job, times: Sequence[Millis]) -> se
         time
         for time in times
         if time >= job.created_at
-        and not (schedule.fires_at(time) and find_schedule_at(job, past, time).fires_at(time))
+        and not (schedule.fires_at(time) and was_scheduled(job, past, time))
     }
     for run in _load_neighbours(conn, job, times):
         if not schedule.fires_at(run.fire_time):

@@ -6,16 +6,14 @@ Each job has one metadata key, with a line of JSON for each schedule.
 from collections.abc import Iterable
 from contextlib import suppress
 
-import orjson
 from sqlalchemy import Connection, delete
 
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import json_text
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata
-from tocsin.store.sql.common.rows import UNREADABLE
+from tocsin.store.sql.common.rows import UNREADABLE, dump_json, load_json
 from tocsin.store.sql.common.tables import facts
 
 MAX_SIZE = 32_000
@@ -32,7 +30,7 @@ def add_past_schedule(conn: Connection, job: Job, old: Schedule, now: Millis) ->
     kept = stored or ""
     if len(kept) > MAX_SIZE:
         kept = kept[-MAX_SIZE:].partition("\n")[2]
-    line = json_text([now, old.to_stored_json()])
+    line = dump_json([now, old.to_stored_json()])
     set_metadata(conn, _PREFIX + job.id, f"{kept}{line}\n", if_value=stored)
 
 
@@ -41,7 +39,7 @@ def load_past_schedules(conn: Connection, job_id: str) -> list[PastSchedule]:
     found = []
     for line in (get_metadata(conn, _PREFIX + job_id) or "").split("\n")[:-1]:
         with suppress(*UNREADABLE):  # It must not fail the claims of other jobs.
-            until, data = orjson.loads(line)
+            until, data = load_json(line)
             found.append(PastSchedule(until, schedule_from_json(data)))
     return found
 
