@@ -136,7 +136,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-versions": (partial(versions.run, postgres=True), "the same on PostgreSQL"),
     "profile": (profiles.run, "CPU per fire by stage, on SQLite"),
     "pg-profile": (profiles.on_postgres, "CPU per fire by stage, on PostgreSQL"),
-    "profile-steady": (profiles.steady, "the same at 1,000 fires a second, on SQLite"),
+    "profile-steady": (profiles.steady, "the same at 1,500 fires a second, on SQLite"),
     "pg-profile-steady": (profiles.steady_on_postgres, "the same, on PostgreSQL"),
 }
 ASKED_FOR = frozenset(
@@ -198,6 +198,9 @@ def main() -> None:
         "--baseline", metavar="VERSION", help="for versions: a commit, or the path of a tocsin"
     )
     parser.add_argument("--program", metavar="VERSION", help="measure this commit or tocsin")
+    parser.add_argument(
+        "--kind", choices=features.KINDS, help="jobs for features (all) and profile-steady (plain)"
+    )
     sustained.add_options(parser)
     options = parser.parse_args()
     unknown = [name for name in options.workloads if name not in WORKLOADS]
@@ -222,6 +225,7 @@ def main() -> None:
             baseline=options.baseline and versions.program(options.baseline, Path(home)),
             program=options.program and versions.program(options.program, Path(home)),
             **sustained.sizes(options),
+            kind=options.kind,
             flamegraphs=options.flamegraphs,
             sizes=tuple(sorted(options.size)),
             processes=tuple(options.processes),

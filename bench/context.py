@@ -54,6 +54,8 @@ class Bench:
     """The length of a sustained run."""
     rate: int | None = None
     """Its calls per second; ``None`` for the highest that holds."""
+    kind: str | None = None
+    """The kind of job for ``features`` and ``profile-steady``; ``None`` for their default."""
     executions: int = 5_000_000
     """The size of the history of 400 days."""
     built: dict[Any, Any] = field(default_factory=dict)

@@ -1,8 +1,15 @@
-"""What overlap policies, pools, parents and failures cost under a steady load."""
+"""What overlap policies, pools, parents and failures cost under a steady load.
 
+A second node runs plain jobs at the same time, so that a change in the machine's speed affects
+both. They need a core each: a saturated node works in larger, cheaper steps.
+"""
+
+import contextlib
 import time
 from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
+from itertools import product
 from typing import Any
 
 from tests.support.process import now_ms, rfc3339
@@ -48,8 +55,9 @@ def _down(one_in: int) -> Callable[[int, Definition], Definition]:
     return change
 
 
+PLAIN = Kind(lambda _, job: job)
+
 KINDS = {
-    "plain": Kind(lambda _, job: job),
     "overlap: skip": Kind(lambda _, job: job | {"overlap": "skip"}, 1.5),
     "in a pool": Kind(lambda number, job: job | {"pool": f"pool-{number // 10 % POOLS}"}, 1.5),
     "half are children": Kind(_child, 1.5),
@@ -60,7 +68,7 @@ KINDS = {
 
 def _mix(number: int, job: Definition) -> Definition:
     name = {0: "2 % of jobs down", 2: "overlap: skip", 3: "in a pool", 5: "half are children"}
-    return KINDS[name.get(number % 10, "plain")].change(number, job)
+    return KINDS[name[number % 10]].change(number, job) if number % 10 in name else job
 
 
 MIXED = Kind(_mix)
@@ -68,25 +76,30 @@ MIXED = Kind(_mix)
 
 
 def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
-    """Measure CPU per run, database included, and the start delay, kind after kind."""
+    """Measure each kind's CPU per run, database included, and start delay beside plain jobs."""
     rate, seconds = bench.rate or RATE, 10 if bench.quick else 20
     figures = Figures(f"{rate:,} runs a second" + ", PostgreSQL" * postgres)
-    for number in range(bench.runs):
-        costs: dict[str, float] = {}
-        for name, kind in KINDS.items():
+    with pairs.with_own_server(bench) as other:
+        for number, name in product(range(bench.runs), [bench.kind] if bench.kind else KINDS):
+            kind = KINDS[name]
             bench.say(f"features {number + 1}/{bench.runs}: {name}")
-            with bench.receiver() as receiver, bench.cluster(postgres=postgres) as cluster:
-                load = create(cluster, receiver, kind, rate, seconds)
-                costs[name], delay = measure(cluster, receiver, load)
-            against = "" if name == "plain" else "plain"
+            with contextlib.ExitStack() as stack:
+                receivers = [stack.enter_context(bench.receiver()) for _ in range(2)]
+                pair = [stack.enter_context(of.cluster(postgres=postgres)) for of in (bench, other)]
+                for cluster, receiver, jobs in zip(pair, receivers, (kind, PLAIN), strict=True):
+                    load = create(cluster, receiver, jobs, rate, seconds)
+                sleep_until(load.start)
+                cpu = pairs.cpu_during(pair, partial(sleep_until, load.end))
+                time.sleep(3)
+                delay, plain_delay = (_measure_delay(receiver, load) for receiver in receivers)
+            cost, plain_cost = (1e6 * one / load.calls for one in cpu)
+            against = "plain" + (f", limit {kind.limit}" if kind.limit else "")
             figures.add(
-                f"{name}: CPU per run",
-                "µs",
-                costs[name],
-                baseline_name=against + (f", limit {kind.limit}" if kind.limit else ""),
-                baseline=costs.get(against),
+                f"{name}: CPU per run", "µs", cost, baseline_name=against, baseline=plain_cost
             )
-            figures.add(f"{name}: start delay p99", "ms", delay)
+            figures.add(
+                f"{name}: start delay p99", "ms", delay, baseline_name="plain", baseline=plain_delay
+            )
     return figures.all()
 
 
@@ -113,11 +126,8 @@ def create_jobs(cluster: Cluster, receiver: AnyReceiver, kind: Kind, load: Stead
     cluster.create(sorted(changed, key=lambda job: "after" in job))
 
 
-def measure(cluster: Cluster, receiver: AnyReceiver, load: Steady) -> tuple[float, float]:
-    """Return the microseconds of CPU per run, and the p99 of the first attempts' delay."""
-    sleep_until(load.start)
-    (cpu,) = pairs.cpu_during([cluster], lambda: sleep_until(load.end))
-    time.sleep(3)
+def _measure_delay(receiver: AnyReceiver, load: Steady) -> float:
+    """Return the p99 of the first attempts' delay."""
     delays = [
         arrival.at_ns / 1e6 - arrival.fire_ms
         for arrival in receiver.arrivals()
@@ -125,4 +135,4 @@ def measure(cluster: Cluster, receiver: AnyReceiver, load: Steady) -> tuple[floa
     ]
     if len(delays) != load.calls:
         raise RuntimeError(f"{len(delays):,} of {load.calls:,} runs have started")
-    return 1e6 * cpu / load.calls, percentile(delays, 0.99)
+    return percentile(delays, 0.99)

@@ -17,7 +17,7 @@ from bench.report import Figure, Figures, percentile
 
 def run(bench: Bench, *, nodes: int | None = None) -> list[Figure]:
     """Measure on SQLite, or with so many ``nodes`` on PostgreSQL."""
-    jobs, seconds = (1_000, 5) if bench.quick else (1_000, 20)
+    jobs, seconds = bench.rate or 1_000, 5 if bench.quick else 20
     where = "" if nodes is None else f", {nodes} nodes on PostgreSQL"
     figures = Figures(f"{jobs:,} per-second jobs{where}")
     for number in range(bench.runs):

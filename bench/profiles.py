@@ -22,11 +22,9 @@ from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.support.process import now_ms
-
-from bench import burst, lateness
+from bench import burst, features
 from bench.context import Bench
-from bench.nodes import TICKS
+from bench.nodes import TICKS, sleep_until
 from bench.report import Figure, Figures
 from bench.stages import REST, STAGES, stage_of
 
@@ -110,14 +108,14 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
 
 
 def steady(bench: Bench, *, postgres: bool = False) -> list[Figure]:
-    """Profile 1,000 jobs that fire every second, a millisecond apart."""
-    jobs, seconds = 1_000, 3 if bench.quick else 10
+    """Profile a steady load of plain jobs, or of the ``--kind`` that is given."""
+    rate, seconds = bench.rate or features.RATE, 3 if bench.quick else 10
+    kind = features.KINDS[bench.kind] if bench.kind else features.PLAIN
 
     @contextlib.contextmanager
     def stretches() -> Iterator[Work]:
         with bench.receiver() as receiver, bench.cluster(postgres=postgres) as cluster:
-            base = (now_ms() // 1_000 + 2) * 1_000
-            cluster.create(lateness.definitions(receiver, jobs, base))
+            sleep_until(features.create(cluster, receiver, kind, rate, seconds).start)
 
             def once(watch: Watch | None) -> Cost:
                 time.sleep(1)
@@ -126,13 +124,13 @@ def steady(bench: Bench, *, postgres: bool = False) -> list[Figure]:
                     time.sleep(seconds)
                 node = cluster.cpu_seconds() - node
                 database = cluster.database_cpu_seconds() - database
-                return Cost(node / jobs / seconds, database / jobs / seconds)
+                return Cost(node / rate / seconds, database / rate / seconds)
 
-            yield Work(pid=cluster.first.pid, fires=jobs * seconds, run=once)
+            yield Work(pid=cluster.first.pid, fires=rate * seconds, run=once)
 
     where = "PostgreSQL" if postgres else "SQLite"
     drawing = "postgres-steady" if postgres else "sqlite-steady"
-    return _profile(bench, stretches, f"profile of {jobs:,} fires a second, {where}", drawing)
+    return _profile(bench, stretches, f"profile of {rate:,} fires a second, {where}", drawing)
 
 
 def _profile(

@@ -29,7 +29,7 @@ def run(bench: Bench) -> list[Figure]:
 def _measure(bench: Bench, nodes: int, rate: int, seconds: int) -> tuple[float, list[float]]:
     """Return the database's microseconds of CPU per call, and each node's percentage of calls."""
     with bench.receiver() as receiver, bench.cluster(postgres=True, nodes=nodes) as cluster:
-        load = features.create(cluster, receiver, features.KINDS["plain"], rate, seconds)
+        load = features.create(cluster, receiver, features.PLAIN, rate, seconds)
         sleep_until(load.start)
         before = cluster.database_cpu_seconds()
         sleep_until(load.end)

@@ -19,6 +19,9 @@ READ = "call: read and parse"
 CALL = "call: client and pool"
 JUDGE = "judge"
 RECORD = "record"
+POOLS = "pools"
+PARENTS = "parents"
+HEALTH = "health and alerts"
 COMMIT = "commit"
 METRICS = "metrics"
 LOG = "log"
@@ -30,8 +33,8 @@ REST = "loop, kernel, library"
 SHARED = ""
 """Of the caller."""
 
-STAGES = (PLAN, CLAIM, WAKE, BUILD, GUARD, WRITE, READ, CALL, JUDGE, RECORD, COMMIT, METRICS, LOG,
-          EVENTS, UPKEEP, STORE, OTHER, REST)  # fmt: skip
+STAGES = (PLAN, CLAIM, WAKE, BUILD, GUARD, WRITE, READ, CALL, JUDGE, RECORD, POOLS, PARENTS, HEALTH,
+          COMMIT, METRICS, LOG, EVENTS, UPKEEP, STORE, OTHER, REST)  # fmt: skip
 """In the order of a fire's life."""
 
 _CLAIM_STATEMENTS = (
@@ -78,6 +81,11 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (RECORD, "store/sql/executions/finished_runs.py", ""),
     (RECORD, "store/sqlite/statements.py", _RECORD_STATEMENTS),
     (RECORD, "store/postgres/statements.py", _RECORD_STATEMENTS),
+    (POOLS, "store/sql/pools/", ""),
+    (PARENTS, "store/sql/dependencies/", ""),
+    (PARENTS, "store/sql/periods/", ""),
+    (HEALTH, "store/sql/alerts/", ""),
+    (HEALTH, "store/sql/monitors/", ""),
     (COMMIT, "store/sqlite/engine.py", ""),
     (COMMIT, "store/postgres/database.py", ""),
     (METRICS, "telemetry/metrics.py", ""),

@@ -75,7 +75,10 @@ def add_options(parser: Any) -> None:
     """Add the options that shorten these workloads."""
     for name, text in (
         ("--seconds", "length of a sustained run (300)"),
-        ("--rate", "sustained: measure at this rate instead of searching for the highest"),
+        (
+            "--rate",
+            "calls a second of a steady load, in place of its default or its search",
+        ),
         ("--executions", "size of the history of 400 days (5,000,000)"),
     ):
         parser.add_argument(name, type=int, metavar="N", help=text)
