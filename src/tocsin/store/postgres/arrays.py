@@ -8,14 +8,18 @@ See https://www.postgresql.org/docs/current/arrays.html#ARRAYS-INPUT.
 """
 
 from collections.abc import Iterable, Sequence
+from functools import cache
 from typing import Any, Final
 
 import orjson
+from sqlalchemy import Connection, Dialect, Table
+from sqlalchemy.dialects.postgresql.base import PGDialect
 from sqlalchemy.ext.compiler import compiles
 from sqlalchemy.sql.compiler import SQLCompiler
 
 from tocsin.store.sql.common.id_lists import InIdList
 from tocsin.store.sql.common.json_fields import JsonField
+from tocsin.store.sql.common.row_batches import BatchWrite, send_rows
 from tocsin.store.sql.jobs.names import HasName
 from tocsin.store.sql.jobs.tables import NOT_DELETED
 
@@ -31,8 +35,21 @@ class NonAsciiArray(str):
     __slots__ = ()
 
 
+def unnest_sql(types: Sequence[str]) -> str:
+    """Return SQL that turns one array parameter for each type into rows."""
+    return "unnest(" + ", ".join(f"%s::{one}[]" for one in types) + ")"
+
+
+def column_types(table: Table, names: Sequence[str] | None = None) -> list[str]:
+    """Return the SQL types of some columns, or of all."""
+    columns = [table.columns[name] for name in names or table.columns.keys()]
+    # SQLAlchemy gives this class no types.
+    dialect: Dialect = PGDialect()  # type: ignore[no-untyped-call]
+    return [str(one.type.compile(dialect=dialect)).split()[0].lower() for one in columns]
+
+
 def array_literal(values: Iterable[Any]) -> str:
-    """Encode numbers, booleans, strings and ``None`` as an array literal.
+    """Encode numbers, booleans, strings, bytes and ``None`` as an array literal.
 
     Raises ``ValueError`` for unstorable text and ``OverflowError`` for integers beyond 64 bits.
     """
@@ -108,9 +125,33 @@ def _encode_element(value: Any) -> str:
         return "t"
     if value is False:
         return "f"
+    if isinstance(value, bytes):
+        return rf'"\\x{value.hex()}"'
     if isinstance(value, int):
         return _encode_integer_array((value,))[1:-1]
     return _encode_text_array((value,))[1:-1]
+
+
+@send_rows.register
+def _send_arrays(
+    _: PGDialect, conn: Connection, write: BatchWrite, rows: Sequence[Sequence[object]]
+) -> None:
+    # A single row may have megabytes, which the server need not parse as an array.
+    is_single = len(rows) == 1 and not write.is_update
+    values = rows[0] if is_single else column_arrays(rows)
+    keys = values[:1] if write.is_update else ()
+    conn.exec_driver_sql(_fill_in_rows(write, is_single=is_single), (*values, *keys))
+
+
+@cache
+def _fill_in_rows(write: BatchWrite, *, is_single: bool) -> str:
+    types = column_types(write.table, write.names)
+    if is_single:
+        return write.sql.format(rows=f"VALUES ({', '.join(f'%s::{one}' for one in types)})")
+    names = ", ".join(f"column{place + 1}" for place in range(len(types)))
+    sql = write.sql.format(rows=f"SELECT * FROM {unnest_sql(types)} AS given ({names})")  # noqa: S608  # from the schema
+    # Otherwise, with stale statistics, the join may read a whole index.
+    return f"{sql} AND {write.names[0]} = ANY (%s::{types[0]}[])" if write.is_update else sql
 
 
 @compiles(JsonField, "postgresql")

@@ -29,6 +29,7 @@ from tocsin.pacing import run_paced, with_priority
 from tocsin.store import migrations
 from tocsin.store.postgres.encoding import escape_missing_characters
 from tocsin.store.postgres.errors import is_conflict, is_read_only, translate_error
+from tocsin.store.postgres.queries import HAS_LZ4
 from tocsin.store.postgres.statements import database_time, raw_connection
 from tocsin.store.sql.common.base import WriteKind
 
@@ -266,7 +267,7 @@ class PostgresDatabase:
         self, begin: str, work: Callable[[Connection], T], urgent: bool = False
     ) -> T:
         def in_transaction(conn: Connection) -> T:
-            with transaction(conn, begin):
+            with transaction(conn, begin if begin is BEGIN_READ else begin + _compression(conn)):
                 return work(conn)
 
         return self._run_on_connection(in_transaction, urgent)
@@ -348,6 +349,16 @@ class PostgresDatabase:
             return
         with self._lock:
             self._idle.append(conn)
+
+
+def _compression(conn: Connection) -> str:
+    """Return the SQL that makes a transaction use LZ4, if the server has it.
+
+    With the default method, compressing a 4 KiB response costs more than the rest of an execution.
+    """
+    if "lz4" not in conn.info:
+        conn.info["lz4"] = raw_connection(conn).execute(HAS_LZ4).fetchone() is not None
+    return "; SET LOCAL default_toast_compression = lz4" if conn.info["lz4"] else ""
 
 
 def _has_pending_input(conn: Connection) -> bool:

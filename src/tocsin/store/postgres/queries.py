@@ -10,11 +10,8 @@ reads them.
 
 from collections.abc import Sequence
 
-from sqlalchemy import Dialect, Table
-from sqlalchemy.dialects import postgresql
-
 from tocsin.domain.executions.model import State, TriggerKind
-from tocsin.store.postgres.arrays import JSON_LINES
+from tocsin.store.postgres.arrays import JSON_LINES, column_types, unnest_sql
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,
@@ -38,17 +35,6 @@ _E_COLUMNS = ", ".join(f'e."{name}"' for name in EXECUTION_COLUMNS)
 def _add_table_alias(condition: str) -> str:
     """Prefix the column names in a SQL condition with ``e``, the alias of ``executions``."""
     return condition.replace("state", "e.state").replace("queued", "e.queued")
-
-
-def _unnest_sql(types: Sequence[str]) -> str:
-    return "unnest(" + ", ".join(f"%s::{one}[]" for one in types) + ")"
-
-
-def _column_types(table: Table, names: Sequence[str] | None = None) -> list[str]:
-    columns = [table.columns[name] for name in names or table.columns.keys()]
-    # SQLAlchemy gives this class no types.
-    dialect: Dialect = postgresql.dialect()  # type: ignore[no-untyped-call]
-    return [str(one.type.compile(dialect=dialect)).split()[0].lower() for one in columns]
 
 
 TIME = "SELECT floor(extract(epoch FROM clock_timestamp()) * 1000)::bigint"
@@ -222,7 +208,7 @@ LIVE_COUNTS = f"""
 
 PLANNED_FIRES = f"""
     SELECT t.job_id, e.fire_time
-    FROM {_unnest_sql(["uuid", "uuid"])} AS t (job_id, first) CROSS JOIN LATERAL (
+    FROM {unnest_sql(["uuid", "uuid"])} AS t (job_id, first) CROSS JOIN LATERAL (
         SELECT fire_time FROM executions
         WHERE job_id = t.job_id AND id >= t.first AND id < %s
           AND trigger = '{TriggerKind.SCHEDULE.value}' OFFSET 0) AS e"""  # noqa: S608
@@ -230,12 +216,12 @@ PLANNED_FIRES = f"""
 
 INSERT_EXECUTIONS = f"""
     INSERT INTO executions ({_COLUMNS})
-    SELECT * FROM {_unnest_sql(_column_types(executions))}
+    SELECT * FROM {unnest_sql(column_types(executions))}
     ON CONFLICT (id) DO NOTHING RETURNING id"""  # noqa: S608
 INSERT_NEW = f"""
     INSERT INTO executions ({", ".join((*CLAIMED_COLUMNS, *CLAIMED_VALUES))})
     SELECT v.*, {", ".join(CLAIMED_VALUES.values())}
-    FROM {_unnest_sql(_column_types(executions, CLAIMED_COLUMNS))} AS v"""  # noqa: S608
+    FROM {unnest_sql(column_types(executions, CLAIMED_COLUMNS))} AS v"""  # noqa: S608
 """Parameters: column arrays. Fails if any row exists."""
 INSERT_CLAIMED = f"""
     WITH added AS ({INSERT_NEW}
@@ -244,7 +230,7 @@ INSERT_CLAIMED = f"""
 """Parameters: column arrays, row count. Returns the inserted ids, or null if all were."""
 MOVE_TIMERS = f"""
     UPDATE timers t SET fire_at = v.fire_at, due_at = v.due_at, lane = v.lane, exact = v.exact
-    FROM {_unnest_sql(["bigint", "bigint", "smallint", "boolean", "uuid", "bigint"])}
+    FROM {unnest_sql(["bigint", "bigint", "smallint", "boolean", "uuid", "bigint"])}
         AS v (fire_at, due_at, lane, exact, job_id, was)
     WHERE t.job_id = v.job_id AND t.job_id = ANY (%s::uuid[]) AND t.fire_at = v.was"""  # noqa: S608
 END_TIMERS = "DELETE FROM timers WHERE job_id = ANY (%s::uuid[])"
@@ -272,7 +258,7 @@ def _store_results_sql(assignments: str, names: Sequence[str]) -> str:
     ten rows per batch, and picks a quadratic join if it expects fewer matching executions.
     """
     arrays = [
-        f"%s::{one}[]" for one in (*_column_types(executions, names), "text", "integer", "integer")
+        f"%s::{one}[]" for one in (*column_types(executions, names), "text", "integer", "integer")
     ]
     arrays[names.index("attempts")] = JSON_LINES
     return f"""
@@ -298,7 +284,7 @@ Returns the stored ids, or null if all were stored.
 
 ADD_TO_COUNTERS = f"""
     INSERT INTO counters (shard, name, value)
-    SELECT %s, name, change FROM {_unnest_sql(["text", "bigint"])} AS v (name, change)
+    SELECT %s, name, change FROM {unnest_sql(["text", "bigint"])} AS v (name, change)
     ON CONFLICT (shard, name) DO UPDATE SET value = counters.value + excluded.value"""  # noqa: S608
 READ_MINUTE_COUNTS = """
     INSERT INTO tallies (minute, node, data) VALUES (%s, %s, '')
@@ -309,7 +295,7 @@ APPEND_JOURNAL = "INSERT INTO reliability_journal VALUES (%s, %s, %s, %s) ON CON
 ONE_OFF_JOBS = "SELECT id, spec FROM jobs WHERE id = ANY(%s::uuid[]) AND kind = 'at'"
 SET_HEALTH = f"""
     INSERT INTO health (job_id, last_state, since, failures)
-    SELECT * FROM {_unnest_sql(["uuid", "text", "bigint", "integer"])}
+    SELECT * FROM {unnest_sql(["uuid", "text", "bigint", "integer"])}
     ON CONFLICT (job_id) DO UPDATE SET
         since = CASE health.last_state
             WHEN excluded.last_state THEN health.since ELSE excluded.since END,
@@ -322,17 +308,17 @@ READ_JOBS = f"SELECT {READ_JOB_SQL} FROM jobs WHERE id = ANY (%s::uuid[])"  # no
 READ_SHORT_JOBS = f"{READ_JOBS} AND size <= {MAX_CACHED_SIZE}"
 INSERT_JOBS = f"""
     INSERT INTO jobs ({", ".join(JOB_COLUMNS)})
-    SELECT * FROM {_unnest_sql(_column_types(jobs, JOB_COLUMNS))}"""  # noqa: S608
+    SELECT * FROM {unnest_sql(column_types(jobs, JOB_COLUMNS))}"""  # noqa: S608
 REPLACE_JOB = f"UPDATE jobs SET {', '.join(f'{name} = %s' for name in JOB_COLUMNS)} WHERE id = %s"  # noqa: S608
 INSERT_TAGS = f"""
-    INSERT INTO job_tags (tag, job_id) SELECT * FROM {_unnest_sql(["text", "uuid"])}
+    INSERT INTO job_tags (tag, job_id) SELECT * FROM {unnest_sql(["text", "uuid"])}
     ON CONFLICT DO NOTHING"""  # noqa: S608
 INSERT_TIMERS = f"""
     INSERT INTO timers ({", ".join(timers.columns.keys())})
-    SELECT * FROM {_unnest_sql(_column_types(timers))}"""  # noqa: S608
+    SELECT * FROM {unnest_sql(column_types(timers))}"""  # noqa: S608
 
 COPY_JOBS = f"COPY jobs ({', '.join(JOB_COLUMNS)}) FROM STDIN"
 COPY_TAGS = "COPY job_tags (tag, job_id) FROM STDIN"
 COPY_TIMERS = f"COPY timers ({', '.join(timers.columns.keys())}) FROM STDIN"
 
-INSERT_AUDIT = f"INSERT INTO audit SELECT * FROM {_unnest_sql(_column_types(audit))}"  # noqa: S608
+INSERT_AUDIT = f"INSERT INTO audit SELECT * FROM {unnest_sql(column_types(audit))}"  # noqa: S608

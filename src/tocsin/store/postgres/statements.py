@@ -27,7 +27,6 @@ from tocsin.store.postgres.queries import (
     DUE_QUEUED,
     END_STALLED,
     END_TIMERS,
-    HAS_LZ4,
     INSERT_AUDIT,
     INSERT_CLAIMED,
     INSERT_EXECUTIONS,
@@ -91,9 +90,6 @@ OPTIMISTIC_INSERT_ROWS = 200
 
 This saves a fifth of the time and a sixth of the WAL records, but adds two round trips.
 """
-
-COMPRESSED_FROM = 2_000
-"""The approximate row size in bytes from which PostgreSQL compresses."""
 
 _CAPACITY_LOCK = 5_498_171_003_927_180
 """The advisory lock for adding jobs near a storage limit."""
@@ -342,8 +338,6 @@ class PostgresStatements(PostgresReportStatements):
             ids = sorted(positions)
             batch = encode()
         if ids:
-            if len(batch[_ATTEMPTS]) >= COMPRESSED_FROM:
-                self.use_fast_compression(conn)
             statement = STORE_SUCCESSES if plain else STORE_RESULTS
             parameters = (*batch, array_literal(ids), len(ids))
             (stored,) = _fetch_single_row(raw_connection(conn).execute(statement, parameters))
@@ -362,22 +356,8 @@ class PostgresStatements(PostgresReportStatements):
         """Update the per-minute counts locked by ``read_minute_counts``."""
         raw_connection(conn).execute(WRITE_MINUTE_COUNTS, (data, minute, node))
 
-    def use_fast_compression(self, conn: Connection) -> None:
-        """Use LZ4 compression in this transaction if the server supports it.
-
-        With the default method, compressing a 4 KiB response costs more than the rest of an
-        execution.
-        """
-        driver = raw_connection(conn)
-        if "lz4" not in conn.info:
-            conn.info["lz4"] = driver.execute(HAS_LZ4).fetchone() is not None
-        if conn.info["lz4"]:
-            driver.execute("SET LOCAL default_toast_compression = lz4")
-
     def append_journal(self, conn: Connection, row: Row) -> None:
         """Insert a row of ``reliability_journal``, unless its id exists."""
-        if len(row[-1]) >= COMPRESSED_FROM:
-            self.use_fast_compression(conn)
         raw_connection(conn).execute(APPEND_JOURNAL, row)
 
     def one_off_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:

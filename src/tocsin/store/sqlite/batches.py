@@ -23,6 +23,7 @@ from sqlalchemy.sql.compiler import SQLCompiler
 from tocsin.store.sql.common.bulk_query import AnySelect, fetch_rows
 from tocsin.store.sql.common.id_lists import InIdList
 from tocsin.store.sql.common.json_fields import JsonField
+from tocsin.store.sql.common.row_batches import BatchWrite, send_rows
 from tocsin.store.sql.jobs.names import HasName
 from tocsin.store.sql.jobs.tables import NOT_DELETED
 
@@ -115,6 +116,19 @@ def _compile_has_name(element: HasName, compiler: SQLCompiler, **options: Any) -
     namespace, names = (compiler.process(clause, **options) for clause in element.clauses)
     listed = f"SELECT value FROM json_each({names})"  # noqa: S608
     return f"jobs.namespace = {namespace} AND jobs.name IN ({listed}) AND {NOT_DELETED}"
+
+
+@send_rows.register
+def _send_values(
+    _: SQLiteDialect, conn: Connection, write: BatchWrite, rows: Sequence[Sequence[object]]
+) -> None:
+    driver: Any = conn.connection.driver_connection
+    _with_values(write).run(driver, rows)
+
+
+@cache
+def _with_values(write: BatchWrite) -> BatchStatement:
+    return BatchStatement(write.sql.format(rows=f"VALUES ({', '.join('?' * len(write.names))})"))
 
 
 @fetch_rows.register

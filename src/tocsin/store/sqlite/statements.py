@@ -306,9 +306,6 @@ class SqliteStatements(SqliteReportStatements):
         """Upsert a node's execution counts for one minute."""
         raw_connection(conn).execute(WRITE_MINUTE_COUNTS, (minute, node, data))
 
-    def use_fast_compression(self, conn: Connection) -> None:
-        """Do nothing, because SQLite does not compress."""
-
     def append_journal(self, conn: Connection, row: Row) -> None:
         """Insert a row of ``reliability_journal``, unless its id exists."""
         raw_connection(conn).execute(APPEND_JOURNAL, row)

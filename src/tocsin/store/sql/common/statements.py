@@ -307,9 +307,6 @@ class Statements(ReportStatements, Protocol):
     def write_minute_counts(self, conn: Connection, minute: Millis, node: str, data: str) -> None:
         """Upsert a node's execution counts for one minute."""
 
-    def use_fast_compression(self, conn: Connection) -> None:
-        """Prefer speed to size if the database compresses long values in this transaction."""
-
     def append_journal(self, conn: Connection, row: Row) -> None:
         """Insert a row of ``reliability_journal``, unless its id exists."""
 

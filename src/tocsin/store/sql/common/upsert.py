@@ -1,11 +1,13 @@
 """Upserts and conditional inserts for both SQL dialects."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any
 
 from sqlalchemy import Connection, Table, update
 from sqlalchemy.dialects import postgresql, sqlite
+
+from tocsin.store.sql.common.row_batches import Rows, insert_rows
 
 # SQLAlchemy offers ON CONFLICT only on dialect-specific inserts.
 _INSERT: Mapping[str, Callable[[Table], Any]] = {
@@ -14,21 +16,19 @@ _INSERT: Mapping[str, Callable[[Table], Any]] = {
 }
 
 
-def upsert_rows(conn: Connection, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
+def upsert_rows(conn: Connection, table: Table, rows: Rows) -> None:
     """Insert rows, or replace those with the same key."""
-    if rows:
-        conn.execute(_upsert_statement(table, conn.dialect.name), list(rows))
+    insert_rows(conn, table, rows, "replace")
 
 
-def insert_new_rows(conn: Connection, table: Table, rows: Sequence[Mapping[str, object]]) -> None:
+def insert_new_rows(conn: Connection, table: Table, rows: Rows) -> None:
     """Insert rows, skipping those whose key exists."""
-    if rows:
-        conn.execute(_insert_new_statement(table, conn.dialect.name), list(rows))
+    insert_rows(conn, table, rows, "skip")
 
 
 def insert_if_new(conn: Connection, table: Table, row: Mapping[str, object]) -> bool:
     """Insert a row unless its key exists; return whether it was inserted."""
-    statement = _insert_new_statement(table, conn.dialect.name, returning=True)
+    statement = _insert_new_statement(table, conn.dialect.name)
     return conn.execute(statement, row).first() is not None
 
 
@@ -43,14 +43,5 @@ def put_if_version(
 
 
 @cache
-def _insert_new_statement(table: Table, dialect: str, *, returning: bool = False) -> Any:
-    statement = _INSERT[dialect](table).on_conflict_do_nothing()
-    return statement.returning(*table.primary_key) if returning else statement
-
-
-@cache
-def _upsert_statement(table: Table, dialect: str) -> Any:
-    added = _INSERT[dialect](table)
-    names = [column.name for column in table.columns if not column.primary_key]
-    values = {name: added.excluded[name] for name in names}
-    return added.on_conflict_do_update(index_elements=list(table.primary_key), set_=values)
+def _insert_new_statement(table: Table, dialect: str) -> Any:
+    return _INSERT[dialect](table).on_conflict_do_nothing().returning(*table.primary_key)

@@ -18,6 +18,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.row_batches import insert_rows
 from tocsin.store.sql.common.transaction import NewLinks
 from tocsin.store.sql.dependencies.cycles import check_new_links, reject_cycles_among
 from tocsin.store.sql.dependencies.edited_parents import LinkWriter, load_unfinished_edits
@@ -172,8 +173,7 @@ class ParentLinks:
         rows = self._build_rows(children, before)
         for part in sorted_chunks(before):
             conn.execute(_UNLINK, {"ids": part})
-        if rows:
-            conn.execute(job_parents.insert(), rows)
+        insert_rows(conn, job_parents, rows)
         added = [row for row in rows if row["parent_id"] not in before[row["job_id"]]]
         _reject_cycles(conn, children, added, searched)
         former = {parent_id for links in before.values() for parent_id in links}

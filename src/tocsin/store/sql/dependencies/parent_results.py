@@ -21,7 +21,8 @@ from tocsin.domain.monitors.state import RESULTS, ReportStatus
 from tocsin.domain.periods.reader import MonitorRecord
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.previous_time import newest_at_or_before
-from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import insert_new_rows, upsert_rows
 from tocsin.store.sql.dependencies.tables import parent_results
 from tocsin.store.sql.monitors.rows import report_from_row
@@ -45,12 +46,19 @@ _SUCCEEDED_AFTER = (
 )
 _RESULTS = select(_result.period, _result.succeeded).where(_OF_PARENT, _IN_RANGE)
 _FORGET = delete(parent_results).where(_OF_PARENT, _result.period == bindparam("time"))
-_previous = select(func.max(_result.period)).where(_OF_PARENT, _result.period < bindparam("newest"))
+_newer = parent_results.alias("newer").c
+_SECOND_NEWEST = (
+    select(_newer.period)
+    .where(_newer.parent_id == _result.parent_id)
+    .order_by(_newer.period.desc())
+    .limit(_ONE)
+    .offset(_ONE)
+)
 _EXPIRE = delete(parent_results).where(
-    _OF_PARENT,
-    _result.period < _previous.correlate(None).scalar_subquery(),
+    in_ids(_result.parent_id),
     _result.period < bindparam("before"),
     _result.at < bindparam("before"),
+    _result.period < _SECOND_NEWEST.scalar_subquery(),
 )
 _REPORTS = (
     select(reports)
@@ -86,10 +94,8 @@ def save_results(
             for (parent_id, period), at in sorted(ends.items())
         ]
         write(conn, parent_results, rows)
-    newest = dict(sorted((result.parent_id, result.period) for result in results))
-    if newest:
-        old = [{"of": key, "newest": at, "before": now - KEEP} for key, at in newest.items()]
-        conn.execute(_EXPIRE, old)
+    for part in sorted_chunks(result.parent_id for result in results):
+        conn.execute(_EXPIRE, {"ids": part, "before": now - KEEP})
 
 
 def load_earlier_results(conn: Connection, parents: Iterable[LinkedParent]) -> list[ParentResult]:

@@ -9,7 +9,7 @@ from itertools import islice
 from typing import Any
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, delete, func, select, text, update
+from sqlalchemy import Connection, bindparam, delete, func, select, text
 
 from tocsin.domain.alerts.blocked_runs import blocked_signal
 from tocsin.domain.claims.misfire_and_overlap import (
@@ -31,6 +31,7 @@ from tocsin.store.sql.alerts.signals import add_signals
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.row_batches import insert_rows, update_rows
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks
 from tocsin.store.sql.dependencies.tables import job_parents, parent_waits
@@ -59,10 +60,12 @@ _IS_WAITING = in_ids(executions.c.id), text(AWAITS_PARENTS)
 _TRY_LOCK = select(executions).where(*_IS_WAITING).with_for_update(skip_locked=True)
 _WAITING = select(executions.c.id).where(*_IS_WAITING)
 _TRY_LOCK_JOBS = select(jobs.c.id).where(in_ids(jobs.c.id)).with_for_update(skip_locked=True)
-_UPDATE = update(executions).where(executions.c.id == bindparam("key"))
 _OF_RUNS = in_ids(wait.execution_id)
-_DELETE = delete(parent_waits).where(_OF_RUNS)
-_REPORTED = select(wait.execution_id, wait.parent_id).where(_OF_RUNS, wait.report_from.is_(None))
+_DELETE = (
+    delete(parent_waits)
+    .where(_OF_RUNS)
+    .returning(wait.execution_id, wait.parent_id, wait.report_from)
+)
 _RUNS = select(wait.execution_id, wait.job_id)
 _DUE = _RUNS.where(wait.check_at <= bindparam("now"))
 _FIRST_DUE = _DUE.order_by(wait.check_at).limit(bindparam("limit"))
@@ -177,8 +180,9 @@ class WaitResolver:
         locked_by_others = _find(conn, _WAITING, set(ids) - decisions.keys())
         reported = {
             (row.execution_id, row.parent_id)
-            for part in sorted_chunks(run.id for run in runs if run.parent_wait)
-            for row in conn.execute(_REPORTED, {"ids": part})
+            for part in sorted_chunks(set(ids) - locked_by_others)
+            for row in conn.execute(_DELETE, {"ids": part}).all()
+            if row.report_from is None
         }
         changed: list[Execution] = []
         blocked: list[Execution] = []
@@ -199,10 +203,7 @@ class WaitResolver:
                 check_at, self._changes.more = now + 1, True
             rows += _wait_rows(run, decision.wait.unmet, check_at, reported)
         self._write(changed)
-        for part in sorted_chunks(set(ids) - locked_by_others):
-            conn.execute(_DELETE, {"ids": part})
-        if rows:
-            conn.execute(parent_waits.insert(), rows)
+        insert_rows(conn, parent_waits, rows)
         self.postpone(locked_by_others)
         own = (run for run in blocked if run.trigger is not TriggerKind.BACKFILL)
         add_signals(self._tx, [blocked_signal(run) for run in own])
@@ -215,7 +216,7 @@ class WaitResolver:
     def postpone_new(self, runs: Iterable[Execution]) -> None:
         """Like ``postpone`` for new runs. They are due at once, so no later run overtakes them."""
         if rows := [row for run in runs for row in _wait_rows(run, (), self._now, ())]:
-            self._conn.execute(parent_waits.insert(), rows)
+            insert_rows(self._conn, parent_waits, rows)
             self._changes.more = True
 
     def _decide(
@@ -325,7 +326,7 @@ class WaitResolver:
     def _write(self, changed: Sequence[Execution]) -> None:
         rows = [
             {
-                "key": one.id,
+                "id": one.id,
                 "state": one.state.value,
                 "reason": None if one.reason is None else one.reason.value,
                 "queued": one.queued,
@@ -336,8 +337,7 @@ class WaitResolver:
             }
             for one in changed
         ]
-        if rows:
-            self._conn.execute(_UPDATE, rows)
+        update_rows(self._conn, executions, rows)
         self._changes.executions += changed
 
 

@@ -26,6 +26,7 @@ from tocsin.domain.periods.windows import (
 )
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
@@ -55,9 +56,6 @@ _LAST_SUCCESS = (
     .limit(1)
 )
 _HAS_RESULT = select(health.c.job_id).where(health.c.job_id == bindparam("job"))
-_SET_CONTEXT = (
-    update(executions).where(_run.id == bindparam("run")).values(context=bindparam("text"))
-)
 _ADVANCE = (
     update(job_windows)
     .where(
@@ -105,9 +103,8 @@ def bind_claims(
             run = bind_covered_periods(reader, run, claim.job)
         bound.append(Claim(execution=run, job=claim.job))
         if run is not claim.execution:
-            rows.append({"run": run.id, "text": context_to_text(run.context)})
-    if rows:
-        conn.execute(_SET_CONTEXT, rows)
+            rows.append({"id": run.id, "context": context_to_text(run.context)})
+    update_rows(conn, executions, rows)
     return bound, _supersede(conn, overtaken, now) if overtaken else []
 
 

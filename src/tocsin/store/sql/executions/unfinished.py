@@ -27,6 +27,7 @@ from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.alerts.job_deadlines import request_checks
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
+from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.rows import (
     READ_JOB_COLUMNS,
     dump_json,
@@ -140,14 +141,11 @@ def load_planned_fire_times(
 # --- ending -------------------------------------------------------------------------------------
 
 
-_UPDATE = update(executions).where(executions.c.id == bindparam("key"))
-
-
 def write_execution_states(conn: Connection, changed: Sequence[Execution]) -> None:
     """Store the new state of already loaded executions, but not their attempts."""
     rows = [
         {
-            "key": execution.id,
+            "id": execution.id,
             "state": execution.state.value,
             "reason": None if execution.reason is None else execution.reason.value,
             "queued": execution.queued,
@@ -157,8 +155,7 @@ def write_execution_states(conn: Connection, changed: Sequence[Execution]) -> No
         }
         for execution in changed
     ]
-    if rows:
-        conn.execute(_UPDATE, rows)
+    update_rows(conn, executions, rows)
 
 
 def write_attempts(conn: Connection, execution: Execution) -> None:

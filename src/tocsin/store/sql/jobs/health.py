@@ -32,11 +32,14 @@ from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
 )
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import JobHealth
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.streaming import load_outlines
 from tocsin.store.sql.jobs.tables import health
+
+_STREAKS = select(health.c.job_id, health.c.since, health.c.failures).where(in_ids(health.c.job_id))
 
 
 def update_job_health(
@@ -155,9 +158,8 @@ def _load_failure_streaks(
     conn: Connection, job_ids: Sequence[str]
 ) -> dict[str, tuple[Millis, int]]:
     """Return when each job's consecutive failures began, and how many there are."""
-    query = select(health.c.job_id, health.c.since, health.c.failures)
     return {
         row.job_id: (row.since, row.failures)
         for part in sorted_chunks(job_ids)
-        for row in conn.execute(query.where(health.c.job_id.in_(part)))
+        for row in conn.execute(_STREAKS, {"ids": part})
     }

@@ -235,7 +235,6 @@ class SqlReliability(StoreBase, ReliabilityStore):
 
         def write(conn: Connection) -> None:
             if save_progress(conn, rollup.before, rollup.after):
-                self._statements.use_fast_compression(conn)
                 upsert_rows(conn, reliability_days, rollup.days)
                 delete_journal_rows(conn, rollup.journal)
 
