@@ -27,8 +27,8 @@ async def test_no_statement_is_repeated_for_each_run(site, feature):
     await site.go("01-12T00:59:58")
     statements = Counter()
 
-    def count(_conn, _cursor, statement, *_):
-        statements[statement] += 1
+    def count(_conn, _cursor, statement, parameters, _context, executemany):
+        statements[statement] += len(parameters) if executemany else 1
 
     event.listen(Engine, "before_cursor_execute", count)
     try:

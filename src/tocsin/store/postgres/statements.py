@@ -100,6 +100,9 @@ _NAMESPACE_LOCKS = 0x746F6373 << 32
 BYTES_PER_STATEMENT = 2_000_000
 """Of definitions. No other thread runs while a statement's rows are encoded."""
 
+ROWS_PER_WRITE = 5_000
+"""Likewise for the short rows of ``COPY``: a batch of jobs can have 200,000 tags."""
+
 _SIZE = itemgetter(JOB_COLUMNS.index("size"))
 _NAME = itemgetter(JOB_COLUMNS.index("namespace"), JOB_COLUMNS.index("name"))
 
@@ -436,7 +439,8 @@ def _insert_or_copy(
         driver.execute(insert, column_arrays(rows))
         return
     with driver.cursor() as cursor, cursor.copy(copy) as copying:
-        copying.write(encode_copy_rows(rows))
+        for start in range(0, len(rows), ROWS_PER_WRITE):
+            copying.write(encode_copy_rows(rows[start : start + ROWS_PER_WRITE]))
 
 
 def database_time(conn: Connection) -> Millis:

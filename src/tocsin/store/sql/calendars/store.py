@@ -22,6 +22,7 @@ from tocsin.store.sql.alerts.signals import request_subject_review
 from tocsin.store.sql.calendars.outdated_users import OutdatedUser, is_outdated, load_edit_time
 from tocsin.store.sql.calendars.stale_copies import load_open_days
 from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import lock_dependencies
@@ -44,13 +45,11 @@ from tocsin.store.sql.stats import counters
 
 MAX_NAMED = 5
 
-_UPDATE_JOB = update(jobs).where(jobs.c.id == bindparam("key"))
 _UPDATE_SILENCE = update(documents).where(
     documents.c.kind == DocumentKind.SILENCE.value,
     documents.c.namespace == bindparam("space"),
     documents.c.name == bindparam("key"),
 )
-_UPDATE_MONITOR = update(monitors).where(monitors.c.id == bindparam("key"))
 
 
 def require_unused_calendar(conn: Connection, namespace: str, name: str) -> None:
@@ -139,8 +138,8 @@ def _update_jobs(
             before.append((old.status, sizes[old.id], namespace))
             after.append((job.status, rows[-1]["size"], namespace))
         if rows:
-            conn.execute(_UPDATE_JOB, rows)
-            conn.execute(delete(timers).where(timers.c.job_id.in_([row["key"] for row in rows])))
+            update_rows(conn, jobs, rows)
+            conn.execute(delete(timers).where(timers.c.job_id.in_([row["id"] for row in rows])))
         if new_timers:
             tx.statements.insert_timers(conn, new_timers)
     if edited:
@@ -152,7 +151,7 @@ def _update_jobs(
 def _changed_columns(job: Job) -> dict[str, Any]:
     spec = spec_text(job.spec)
     return {
-        "key": job.id,
+        "id": job.id,
         "spec": spec,
         "size": len(spec.encode()),
         "status": job.status.value,
@@ -178,8 +177,8 @@ def _update_monitors(
         if one.state.alerting:
             request_subject_review(tx, monitor.id)
     if steps:
-        rows = [{"key": one.id, "spec": monitor_spec_text(one)} for one, _, _ in steps]
-        tx.conn.execute(_UPDATE_MONITOR, rows)
+        rows = [{"id": one.id, "spec": monitor_spec_text(one)} for one, _, _ in steps]
+        update_rows(tx.conn, monitors, rows)
         save_monitor_updates(tx, steps, now)
     return steps
 

@@ -14,6 +14,7 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
+from tocsin.pacing import Pacer
 from tocsin.store.port.dependencies import DependencyChanges, DependencyStore, FollowerCursor
 from tocsin.store.sql.common.base import read_transaction
 from tocsin.store.sql.common.ids import sorted_chunks
@@ -140,9 +141,12 @@ class SqlDependencies(SqlJobs, DependencyStore):
                 work.stale += stale
             return tx.dependencies, has_backlog
 
+        pacer = Pacer()
         done, has_backlog = await self._write(check, "engine")
         if has_backlog:
             await self._check_in_turn(now)
+        elif done and done.stale and not (done.due or starts):
+            await pacer.pause()  # Thousands of children may follow, and no run waits for that.
         for name in starts:
             start = partial(continue_start, name=name, now=now, max_parents=BACKLOG_PER_TRANSACTION)
             await self._write(start, "bulk")
