@@ -4,6 +4,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import date, timedelta
+from itertools import cycle
 from typing import Any
 
 import orjson
@@ -191,8 +192,11 @@ def phases(
         ]
 
     def large_fires() -> Sequence[Request]:
-        target = {"url": url, "body": [[]] * 85_000}
-        firing = jobs(60, "firing", target=target, schedule={"every": "1s"})
+        dates = [f"since {{{{fire_date-{days}}}}}" for days in range(2_000)]
+        bodies = ([*[[]] * 85_000, dates[0]], [*[[]] * 68_000, *dates])
+        firing = jobs(60, "firing", schedule={"every": "1s"}, misfire={"policy": "all", "max": 500})
+        for job, body in zip(firing, cycle(bodies)):
+            job["target"] = {"url": url, "body": body}
         return [
             _request("the largest jobs", "PUT", "/jobs:batch", {"jobs": firing[start : start + 20]})
             for start in range(0, len(firing), 20)

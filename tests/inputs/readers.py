@@ -24,7 +24,7 @@ from tocsin.delivery.http.response import ResponseReader
 from tocsin.delivery.http.url import parse_url
 from tocsin.domain.calendars.dates import parse_date_list
 from tocsin.domain.calendars.imports import select_entries
-from tocsin.domain.calls.placeholders import Template
+from tocsin.domain.calls.placeholders import JsonTemplate, Template
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.executions.terminal_output import plain_text
@@ -117,6 +117,9 @@ DEFINITIONS = "jobs:\n- &a {name: a, tags: [b, 'c'], d: 1.5}\n- <<: *a\n  body: 
 
 READERS = {
     "placeholders": Reader(Template.parse_url, [samples.URL], (ValueError,)),
+    "placeholders in JSON": Reader(
+        lambda text: JsonTemplate.parse({text: text.split("&")}), [samples.URL], (ValueError,)
+    ),
     "url": Reader(masked_url, [samples.URL]),
     "pattern": Reader(
         read_pattern,

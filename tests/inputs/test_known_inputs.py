@@ -10,7 +10,9 @@ from tests.api.operations import API
 from tests.inputs.growth import REPETITIONS, find_growth, measure
 from tests.inputs.readers import READERS
 from tests.inputs.stretching import NUMBER, Stretch
+from tocsin.delivery.request import CompiledTarget
 from tocsin.domain.duration import parse_duration
+from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.services.jobs.parameters import read_parameters
 
 OFFICE = f"{API}/calendars/office"
@@ -31,6 +33,18 @@ async def test_an_unclosed_placeholder_before_many_spaces_is_refused(api):
     target = {"url": "https://example.com", "body_text": "{{" + " " * 200_000 + "x"}
     problems = await api.problems("POST", JOBS, json=JOB | {"target": target})
     assert problems == [("target.body_text", "placeholder")]
+
+
+def test_a_placeholder_adds_little_to_the_cost_of_a_large_body():
+    def call(last):
+        target = HttpTarget(url="http://a/", body_kind=BodyKind.JSON, body=[*lists, last])
+        assert not target.uses_since
+        assert not list(target.secret_refs())
+        CompiledTarget(target).body({"attempt": "1"})
+
+    lists = [[]] * 85_000
+    with_placeholder = cost(call, lambda number: f"{number} since secret. {{{{ attempt }}}}")
+    assert with_placeholder < 8 * cost(call, str)
 
 
 @pytest.mark.parametrize(

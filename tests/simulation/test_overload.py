@@ -3,6 +3,7 @@
 import asyncio
 from collections import Counter
 from dataclasses import replace
+from itertools import pairwise
 
 import pytest
 
@@ -123,6 +124,28 @@ def test_another_namespace_is_on_time_with_its_fires_triggers_retries_and_result
                 assert stored.at - call.ended_at < 0.2
         await asyncio.sleep(8)
         assert not node.engine.dispatcher.yielding
+
+    World().run(story)
+
+
+def test_the_calls_that_the_largest_job_catches_up_on_are_spread_out():
+    async def story(world):
+        world.start_node()
+        await world.sleep(0.1)
+        fields = {"schedule": every(world, "1s", start=1, until=20), "misfire": {"grace": "1h"}}
+        target = URL | {"body": [[]] * 85_000}
+        (large,) = await create(world, "busy", [fields | {"target": target}])
+        (small,) = await create(world, "busy", [fields])
+        await world.living[0].stop()
+        await world.sleep(30)
+        world.start_node()
+        await world.sleep(15)
+        large_calls, small_calls = (
+            sorted(call.left_at for call in world.receiver.of(job.id)) for job in (large, small)
+        )
+        assert len(large_calls) == len(small_calls) == 20
+        assert small_calls[-1] - small_calls[0] < 0.1
+        assert min(after - before for before, after in pairwise(large_calls)) > 0.1
 
     World().run(story)
 

@@ -12,7 +12,7 @@ from tocsin.delivery.http import RequestHead
 from tocsin.delivery.secret_insertion import Credentials
 from tocsin.delivery.traceparent import traceparent
 from tocsin.domain.calls.placeholder_values import format_fire_time
-from tocsin.domain.calls.placeholders import PARAM, SECRET, Template
+from tocsin.domain.calls.placeholders import PARAM, SECRET, JsonTemplate, Template
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
@@ -55,7 +55,7 @@ class CompiledTarget:
         self._url = _compile_template(target.url)
         self._headers: list[tuple[str, str | Template]] = []
         self._content_type = False
-        self._json = False
+        self._json: JsonTemplate | None = None
         self._body: bytes | Template = b""
         templated = self._url is not target.url
         secret_headers: tuple[tuple[str, str], ...] = ()
@@ -73,7 +73,7 @@ class CompiledTarget:
             self._body = _encode_json(target.body)
             # A quick check, since most bodies have no placeholders.
             if b"{{" in self._body:
-                self._json = templated = True
+                self._json, templated = JsonTemplate(self._body.decode()), True
                 secret = secret or _SECRET in self._body
         elif kind is BodyKind.TEXT:
             text = _compile_template(str(target.body))
@@ -111,8 +111,8 @@ class CompiledTarget:
 
     def body(self, values: Mapping[str, str]) -> bytes:
         """Return the request body with its placeholders filled in."""
-        if self._json:
-            return _encode_json(_render_json(self.target.body, values))
+        if self._json is not None:
+            return self._json.render(values).encode()
         if isinstance(self._body, bytes):
             return self._body
         # Parameters come from outside, and must not change the structure of the body.
@@ -198,13 +198,3 @@ def _cached_credentials(
 ) -> Credentials | None:
     """Return the ``Credentials`` that an auth setting and headers refer to, caching the result."""
     return Credentials.from_target(HttpTarget(url="", auth=auth, headers=headers))
-
-
-def _render_json(value: Json, values: Mapping[str, str]) -> Json:
-    if isinstance(value, str):
-        return Template.parse(value).render(values) if "{{" in value else value
-    if isinstance(value, dict):
-        return {key: _render_json(item, values) for key, item in value.items()}
-    if isinstance(value, list):
-        return [_render_json(item, values) for item in value]
-    return value

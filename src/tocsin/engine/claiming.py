@@ -18,7 +18,7 @@ from tocsin.engine.lease import Lease
 from tocsin.engine.metrics import EngineMetrics
 from tocsin.engine.outcome_log import log_outcomes
 from tocsin.engine.turns import Turns
-from tocsin.store.port import Claim, ClaimRequest, ClaimResult, ClaimScope, ClaimStore, JobStore
+from tocsin.store.port import ClaimRequest, ClaimResult, ClaimScope, ClaimStore, JobStore
 from tocsin.store.port.maintenance import PendingWork
 
 BUFFER_BATCH = 250
@@ -175,7 +175,7 @@ class Claimer:
             if claimed.closed:
                 # Publish before their replacements start.
                 self._bus.publish(ExecutionsChanged(executions=claimed.closed))
-            await self._buffer_claims(incarnation, claimed.claims, fetch)
+            await self._buffer_claims(incarnation, claimed, fetch)
             self.dispatcher.capacity.definitions.add(claimed, self.clock.monotonic())
         skipped = None if request.scope is None else request.scope.skipped_namespaces
         source = (request.ahead_limit > 0, skipped)
@@ -205,9 +205,11 @@ class Claimer:
         return ClaimOutcome(claimed, len(need_slots), len(turned_away))
 
     async def _buffer_claims(
-        self, incarnation: str, claims: Sequence[Claim], fetch: ClaimFetch
+        self, incarnation: str, claimed: ClaimResult, fetch: ClaimFetch
     ) -> None:
         """Add claims to the buffer, yielding between batches so that due calls can start."""
+        claims = claimed.claims
+        delays = self.dispatcher.capacity.definitions.space_out(claimed, self.clock.monotonic())
         for start in range(0, len(claims), BUFFER_BATCH):
             if start:
                 await asyncio.sleep(0)
@@ -215,7 +217,7 @@ class Claimer:
                     raise LeaseRevoked(incarnation)
             part = claims[start : start + BUFFER_BATCH]
             fetch.expected = len(claims) - start - len(part)
-            self.dispatcher.add_claims(part)
+            self.dispatcher.add_claims(part, delays)
 
     async def _publish_completed_jobs(self, claimed: ClaimResult) -> None:
         jobs_by_id: dict[str, Job] = {claim.job.id: claim.job for claim in claimed.claims}

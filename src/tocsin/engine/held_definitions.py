@@ -1,8 +1,9 @@
-"""The memory that the large definitions of a node's claims take."""
+"""The memory and the time that the large definitions of a node's claims take."""
 
 from collections import Counter, defaultdict
 from typing import NamedTuple
 
+from tocsin.domain.instant import Millis
 from tocsin.engine.buffer import ClaimBuffer
 from tocsin.store.port import ClaimResult
 
@@ -29,6 +30,8 @@ class HeldDefinitions:
         self._copies: list[_Copy] = []
         self._rests: dict[str, float] = {}
         """The monotonic time at which each namespace's rest ends."""
+        self._last_calls: dict[str, float] = {}
+        """Likewise, when its last delayed call starts. A claim can have 500 runs of one job."""
 
     def add(self, claimed: ClaimResult, now: float) -> None:
         """Count the large definitions that a claim has decoded, also for skipped or queued runs."""
@@ -43,6 +46,20 @@ class HeldDefinitions:
                 # After the others' rests, so that all namespaces share the rate.
                 start = max([now, *self._rests.values()])
                 self._rests[namespace] = start + size / SLOW_BYTES_PER_SECOND
+
+    def space_out(self, claimed: ClaimResult, now: float) -> dict[str, Millis]:
+        """Return how long a large job's runs after the first must wait at least, by their ids."""
+        delays: dict[str, Millis] = {}
+        seen: set[str] = set()
+        self._last_calls = {name: at for name, at in self._last_calls.items() if at > now}
+        for claim in claimed.claims if claimed.large_definitions else ():
+            if claim.job.id in seen and (large := claimed.large_definitions.get(claim.job.id)):
+                namespace, size = large
+                at = self._last_calls.get(namespace, now) + size / SLOW_BYTES_PER_SECOND
+                self._last_calls[namespace] = at
+                delays[claim.execution.id] = round(1_000 * (at - now))
+            seen.add(claim.job.id)
+        return delays
 
     def find_resting(self, now: float) -> frozenset[str]:
         """Return the namespaces that must not have a large definition decoded now."""

@@ -4,10 +4,10 @@ import pytest
 from msgspec.structs import replace
 
 from tests.conformance.pools.waiters import add_due, started
-from tests.support.build import HOUR, NOW, SECOND, at, fail, job, triggered
+from tests.support.build import HOUR, NOW, SECOND, at, every, fail, job, triggered
 from tests.support.drive import claim, join, record, trigger
 from tests.support.pools import put_pool
-from tocsin.domain.jobs.model import Overlap
+from tocsin.domain.jobs.model import Misfire, Overlap
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.buffer import ClaimBuffer
 from tocsin.engine.held_definitions import HeldDefinitions
@@ -144,6 +144,15 @@ async def test_namespaces_rest_in_turn_after_the_largest_definitions(store):
     assert claimed.wake_at < NOW + SECOND
     assert [held.find_resting(now) for now in (0.2, 0.4, 0.6)] == [{"a", "b"}, {"b"}, set()]
     assert await started(store) == ["a2"]
+
+
+async def test_the_runs_of_a_large_job_search_its_body_once(store, monkeypatch):
+    one = large("large", body=[*BODY, "since {{ attempt }}"], misfire=Misfire(grace=HOUR))
+    await add_due(store, replace(one, spec=replace(one.spec, schedule=every(SECOND))))
+    search, searches = HttpTarget.placeholders, []
+    monkeypatch.setattr(HttpTarget, "placeholders", lambda self: searches.append(1) or search(self))
+    assert len((await claim(store, NOW + 20 * SECOND)).claims) >= 20
+    assert len(searches) == 1
 
 
 async def test_the_forecast_results_and_alerts_decode_no_large_definition(store, decoded):

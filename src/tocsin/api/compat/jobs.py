@@ -1,5 +1,6 @@
 """Job and execution operations shared by the emulated scheduler APIs."""
 
+import json
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
@@ -236,4 +237,4 @@ def unescape_literal(value: Json) -> Json:
         template = JsonTemplate.parse(value)
     except ValueError:
         return value
-    return template.render({}) if template.is_constant else value
+    return json.loads(template.render({})) if template.is_constant and template.templates else value

@@ -25,6 +25,10 @@ class RunValues(dict[str, str]):
     job: Job
 
     def __missing__(self, name: str) -> str:
+        self[name] = self._compute(name)
+        return self[name]
+
+    def _compute(self, name: str) -> str:
         execution, spec = self.execution, self.job.spec
         context = execution.context or NO_CONTEXT
         if name.startswith(PARAM):

@@ -4,6 +4,7 @@
 early, and again for rendering.
 """
 
+import json
 import re
 from collections.abc import Callable, Mapping
 from difflib import get_close_matches
@@ -11,6 +12,7 @@ from functools import lru_cache
 from typing import TypeAlias
 from urllib.parse import quote
 
+from tocsin.domain.json_text import json_text
 from tocsin.domain.value import Json
 
 DATE_NAMES = ("fire_date", "period_date")
@@ -158,81 +160,57 @@ class Template:
 _parsed = lru_cache(4_096)(Template._parse)
 """Parses with a cache, because many jobs have the same header templates."""
 
-_Node: TypeAlias = "Template | list[_Node] | dict[str, _Node] | _ConstantNode"
-
-
-class _ConstantNode:
-    """A part of a JSON value without placeholders."""
-
-    __slots__ = ("value",)
-
-    def __init__(self, value: Json) -> None:
-        self.value = value
-
 
 class JsonTemplate:
     """A JSON value whose strings, but not object keys, may contain placeholders.
 
-    Placeholders are replaced before serialization, so that their values are escaped correctly.
+    It searches the value's text. Visiting 100,000 decoded values for each call would stop the node.
     """
 
-    __slots__ = ("_root",)
+    __slots__ = ("_texts", "templates")
 
-    def __init__(self, root: _Node) -> None:
-        self._root = root
+    def __init__(self, text: str) -> None:
+        """Parse compact JSON; raises ``ValueError`` for an unknown or unclosed placeholder."""
+        # Without these escapes, each quote begins or ends a string. Only a string can have `{{`.
+        plain = text.replace("\\\\", "__").replace('\\"', "__")
+        # texts[0] templates[0] texts[1] templates[1] ... texts[-1]
+        self._texts: list[str] = []
+        self.templates: list[Template] = []
+        copied = end = 0
+        while (found := plain.find(_OPEN, end)) >= 0:
+            start, end = plain.rfind('"', 0, found), plain.index('"', found) + 1
+            if not plain.startswith(":", end):
+                string = text[start:end]
+                self.templates.append(
+                    Template.parse(json.loads(string) if "\\" in string else string[1:-1])
+                )
+                self._texts.append(text[copied:start])
+                copied = end
+        self._texts.append(text[copied:])
 
     @classmethod
-    def parse(cls, value: Json) -> "JsonTemplate":
+    def parse(cls, value: object) -> "JsonTemplate":
         """Parse a JSON value; raises ``ValueError`` for an unknown or unclosed placeholder."""
-        return cls(_compile_json(value))
+        return cls(json_text(value))
 
     @property
     def is_constant(self) -> bool:
         """Whether the JSON value has no placeholders."""
-        return isinstance(self._root, _ConstantNode)
+        return all(template.is_constant for template in self.templates)
 
-    def render(self, values: Values) -> Json:
+    def render(self, values: Values) -> str:
         """Return the JSON with placeholders replaced; raises ``KeyError`` for a missing value."""
-        return _render_json(self._root, values)
-
-
-def _compile_json(value: Json) -> _Node:
-    if isinstance(value, str):
-        if _OPEN not in value:
-            return _ConstantNode(value)
-        template = Template.parse(value)
-        return _ConstantNode(template.render({})) if template.is_constant else template
-    # Collapse constant subtrees, so that rendering need not copy them.
-    if isinstance(value, list):
-        items = [_compile_json(item) for item in value]
-        fixed = [node.value for node in items if isinstance(node, _ConstantNode)]
-        return _ConstantNode(fixed) if len(fixed) == len(items) else items
-    if isinstance(value, dict):
-        fields = {key: _compile_json(item) for key, item in value.items()}
-        plain = {key: node.value for key, node in fields.items() if isinstance(node, _ConstantNode)}
-        return _ConstantNode(plain) if len(plain) == len(fields) else fields
-    return _ConstantNode(value)
-
-
-def _render_json(node: _Node, values: Values) -> Json:
-    if isinstance(node, _ConstantNode):
-        return node.value
-    if isinstance(node, Template):
-        return node.render(values)
-    if isinstance(node, list):
-        return [_render_json(item, values) for item in node]
-    return {key: _render_json(item, values) for key, item in node.items()}
+        parts = [self._texts[0]]
+        for template, text in zip(self.templates, self._texts[1:], strict=True):
+            parts += json_text(template.render(values)), text
+        return "".join(parts)
 
 
 def find_templates(value: object) -> list[Template]:
     """Return the templates in a JSON value's strings; raises ``ValueError`` if one is invalid."""
-    values, found = [value], []
-    for one in values:
-        if isinstance(one, str) and _OPEN in one:
-            found.append(Template.parse(one))
-        elif isinstance(one, (list, dict)):
-            values += one.values() if isinstance(one, dict) else one
-    return found
+    if isinstance(value, str):
+        return [Template.parse(value)] if _OPEN in value else []
+    return JsonTemplate.parse(value).templates if isinstance(value, (list, dict)) else []
 
 
 def escape_placeholders(value: Json) -> Json:

@@ -1,6 +1,5 @@
 """JSON encoding of job definitions and attempts. Decoding does not validate."""
 
-import json
 from collections.abc import Callable, Mapping, Sequence
 from enum import Enum
 from functools import lru_cache
@@ -24,6 +23,7 @@ from tocsin.domain.executions.model import (
 from tocsin.domain.instant import format_instant, parse_instant
 from tocsin.domain.jobs.model import JobSpec, Json
 from tocsin.domain.jobs.parameters import Parameter, parameters_from_json, parameters_to_json
+from tocsin.domain.json_text import json_text
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.domain.targets.base import Target
@@ -32,18 +32,6 @@ from tocsin.domain.value import Value
 
 T = TypeVar("T")
 S = TypeVar("S", bound=Value)
-
-
-def json_text(value: Any) -> str:
-    """Serialize a value to JSON text that every database can store.
-
-    Falls back to the standard library for integers beyond 64 bits and lone surrogates, which are
-    legal JSON but which orjson rejects.
-    """
-    try:
-        return orjson.dumps(value).decode()
-    except TypeError:
-        return json.dumps(value, separators=(",", ":"))
 
 
 class _Codec(NamedTuple, Generic[T]):

@@ -17,9 +17,10 @@ from tocsin.domain.claims.misfire_and_overlap import (
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.domain.jobs.codec import json_text, spec_text, spec_to_json
+from tocsin.domain.jobs.codec import spec_text, spec_to_json
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, same_spec
 from tocsin.domain.jobs.rescheduling import reschedule
+from tocsin.domain.json_text import json_text
 from tocsin.domain.runners.warnings import describe_retirement
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.value import Value

@@ -2,7 +2,8 @@
 
 import msgspec
 
-from tocsin.domain.jobs.codec import json_text, struct_codec
+from tocsin.domain.jobs.codec import struct_codec
+from tocsin.domain.json_text import json_text
 from tocsin.domain.monitors.model import Monitor, MonitorSpec
 
 monitor_spec_to_json, monitor_spec_from_json = struct_codec(MonitorSpec)

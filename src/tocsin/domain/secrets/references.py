@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Protocol
 
 from tocsin.domain.calls.placeholders import SECRET, find_templates
+from tocsin.domain.json_text import json_text
 
 SIGNING = ".signing"
 """The reserved secret name of a namespace's signing key."""
@@ -23,7 +24,7 @@ class UsesSecrets(Protocol):
 
 def find_secret_refs(field: str, value: object) -> list[tuple[str, str]]:
     """Return ``(field, name)`` for each ``{{ secret.NAME }}`` in the strings of a JSON value."""
-    if SECRET not in str(value):
+    if SECRET not in (json_text(value) if isinstance(value, (list, dict)) else str(value)):
         return []
     return [(field, name) for template in find_templates(value) for name in template.secrets]
 

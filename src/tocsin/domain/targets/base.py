@@ -24,7 +24,16 @@ from tocsin.domain.value import Value
 LANES = 1024
 """The number of concurrency groups (lanes). A hanging target blocks only its own group."""
 
-_pack = msgspec.msgpack.encode
+_LARGE = 16_384
+_last_large: tuple[object, bool] = None, False
+"""The last large target and its ``uses_since``, which a claim reads for each of a job's runs."""
+
+
+def _pack(target: "Target") -> bytes | None:
+    try:
+        return msgspec.msgpack.encode(target)
+    except (TypeError, ValueError, OverflowError):
+        return None
 
 
 class Target(Value, frozen=True, gc=False):
@@ -122,17 +131,23 @@ class Target(Value, frozen=True, gc=False):
 
     def may_mention(self, word: str) -> bool:
         """Quickly rule out a target in which a word does not occur."""
-        try:
-            return word.encode() in _pack(self)
-        except (TypeError, ValueError, OverflowError):
-            return True
+        packed = _pack(self)
+        return packed is None or word.encode() in packed
 
     @property
     def uses_since(self) -> bool:
         """Whether the target has ``{{ since }}``, so that its runs have windows."""
-        return self.may_mention("since") and any(
+        global _last_large  # noqa: PLW0603  # a target has no room for a cache
+        last, found = _last_large
+        if last is self:
+            return found
+        packed = _pack(self)
+        found = (packed is None or b"since" in packed) and any(
             name in SINCE_NAMES for _, name in self.placeholders()
         )
+        if packed is None or len(packed) > _LARGE:
+            _last_large = self, found
+        return found
 
     def credential_use(self) -> CredentialUse | None:
         """Return the stored credential that the target uses, if any; not all nodes support this."""

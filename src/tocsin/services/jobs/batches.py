@@ -34,7 +34,7 @@ from tocsin.services.jobs.schemas import MAX_DESCRIPTION, TargetIn
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults
 from tocsin.services.jobs.targets.http import check_json_body, url_problems
 from tocsin.services.jobs.targets.http_schema import MAX_BODY, MAX_URL
-from tocsin.services.jobs.targets.registry import read_target
+from tocsin.services.jobs.targets.registry import check_placeholder_count, read_target
 from tocsin.store.port import NewJob
 
 T = TypeVar("T")
@@ -107,7 +107,10 @@ class BulkJobParser:
         lane = self._lane_for_url(call["url"])
         target, target_json = self._parse_target(call.copy(), problems)
         metadata = read_metadata(metadata, problems)
-        if problems or target.may_mention(PARAM):
+        if problems or (
+            target.may_mention("{{")
+            and (target.may_mention(PARAM) or not check_placeholder_count(target, None, problems))
+        ):
             return None
         spec = replace(
             spec, schedule=schedule, target=target, description=description, metadata=metadata

@@ -47,7 +47,11 @@ from tocsin.services.jobs.schemas import (
     RetryIn,
 )
 from tocsin.services.jobs.targets.base import Problems, TargetDefaults
-from tocsin.services.jobs.targets.registry import drop_replaced_fields, read_target
+from tocsin.services.jobs.targets.registry import (
+    check_placeholder_count,
+    drop_replaced_fields,
+    read_target,
+)
 
 MAX_GRACE: Millis = 7 * DAY
 MAX_RETRY_INITIAL: Millis = DAY
@@ -82,7 +86,7 @@ def read_definition(
 
     When a job is edited, it may keep values that a new job could not have: the start or past time
     of its ``previous`` schedule, its ``own_id`` as its name, and a ``previous_target`` of a kind
-    that this version does not know.
+    that this version does not know, or with as many placeholders.
     """
     unknown = None
     if isinstance(data, dict) and not ECHOED.isdisjoint(data):
@@ -121,8 +125,9 @@ def read_definition(
     }
     unattended = bool(job.get("after")) or (schedule is not None and not schedule.is_on_demand)
     parsed["params"] = read_parameters(job.get("params"), problems, unattended=unattended)
-    if parsed["target"] is not None:
-        check_declared(parsed["target"], parsed["params"], problems)
+    target = parsed["target"]
+    if target is not None and check_placeholder_count(target, previous_target, problems):
+        check_declared(target, parsed["params"], problems)
     if "after" in job or "wait" in job:
         parsed["after"] = read_after(job.get("after"), problems)
         parsed["wait"] = read_wait(job, problems)

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.codec import json_text
+from tocsin.domain.json_text import json_text
 from tocsin.domain.monitors.model import Monitor, MonitorSpec, SourceEntry
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.domain.sources.names import monitor_name, source_tag

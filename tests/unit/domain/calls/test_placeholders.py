@@ -1,5 +1,8 @@
 """Placeholders: parsed when a job is saved, rendered when it fires."""
 
+import json
+import random
+
 import pytest
 
 from tocsin.domain.calls.placeholders import NAMES, JsonTemplate, Template, escape_placeholders
@@ -129,7 +132,7 @@ class TestJson:
         template = JsonTemplate.parse(
             {"a": ["x", {"b": "{{ attempt }}"}], "{{ attempt }}": 1, "n": None, "t": True}
         )
-        assert template.render(VALUES) == {
+        assert json.loads(template.render(VALUES)) == {
             "a": ["x", {"b": "2"}],
             "{{ attempt }}": 1,
             "n": None,
@@ -138,18 +141,39 @@ class TestJson:
 
     def test_quotes_in_a_value_stay_inside_of_the_string(self) -> None:
         template = JsonTemplate.parse(["{{ job_name }}"])
-        assert template.render({"job_name": '"],["'}) == ['"],["']
+        assert json.loads(template.render({"job_name": '"],["'})) == ['"],["']
 
-    def test_a_constant_value_is_not_copied(self) -> None:
+    def test_a_constant_value_is_unchanged(self) -> None:
         value = {"a": [1, 2, {"b": "c"}]}
         template = JsonTemplate.parse(value)
         assert template.is_constant
-        assert template.render(VALUES) is template.render(VALUES)
+        assert json.loads(template.render(VALUES)) == value
 
     def test_escaped_braces_render_as_literal_braces(self) -> None:
         template = JsonTemplate.parse({"a": "{{{{ x }}", "b": ["{{{{"]})
         assert template.is_constant
-        assert template.render({}) == {"a": "{{ x }}", "b": ["{{"]}
+        assert json.loads(template.render({})) == {"a": "{{ x }}", "b": ["{{"]}
+
+    @pytest.mark.parametrize("seed", range(20))
+    def test_any_value_is_rendered_string_by_string(self, seed):
+        chance = random.Random(seed)
+        pieces = ['"', "\\", ":", ",", "}", "}}", "{ ", "\n", "é", "\ud800", "{{\tjob_name}}"]
+        name = 'a"\\'
+
+        def build(depth):
+            """Return a value, and the same with its placeholders filled in."""
+            text = "".join(chance.choices(pieces, k=chance.randrange(6)))
+            kind = chance.randrange(4 if depth else 2)
+            if kind < 2:
+                return (text, text.replace(pieces[-1], name)) if kind else (2**70, 2**70)
+            pairs = [build(depth - 1) for _ in range(chance.randrange(4))]
+            keys = [f"{number}{text}" for number in range(len(pairs))]
+            sides = [pair[0] for pair in pairs], [pair[1] for pair in pairs]
+            return sides if kind == 2 else [dict(zip(keys, side, strict=True)) for side in sides]
+
+        for _ in range(100):
+            value, expected = build(3)
+            assert json.loads(JsonTemplate.parse(value).render({"job_name": name})) == expected
 
     def test_unknown_names_are_refused(self) -> None:
         with pytest.raises(ValueError, match="did you mean"):
@@ -174,5 +198,5 @@ def test_a_secret_of_a_url_is_encoded_and_cannot_be_its_host() -> None:
     @pytest.mark.parametrize("text", ["", "{", "{{", "{{{", "{{{{{ attempt }}", "a {{ attempt }}"])
     def test_escaped_text_renders_to_itself(self, text: str) -> None:
         value = [text, {"{{": text, "n": 1}, None, True]
-        assert JsonTemplate.parse(escape_placeholders(value)).render({}) == value
+        assert json.loads(JsonTemplate.parse(escape_placeholders(value)).render({})) == value
         assert Template.parse(str(escape_placeholders(text))).render({}) == text

@@ -17,8 +17,8 @@ from tocsin.domain.instant import (
     format_optional,
     parse_instant,
 )
-from tocsin.domain.jobs.codec import json_text
 from tocsin.domain.jobs.model import Job, Json
+from tocsin.domain.json_text import json_text
 from tocsin.domain.targets.http import BodyKind
 from tocsin.services.common.ids import is_name, looks_like_uuid
 from tocsin.services.jobs.targets.http_schema import MAX_BODY

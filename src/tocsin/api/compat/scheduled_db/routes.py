@@ -24,8 +24,9 @@ from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.api.system.metrics import metrics_endpoint
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
-from tocsin.domain.jobs.codec import json_text, spec_text
+from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.model import JobStatus, Json
+from tocsin.domain.json_text import json_text
 from tocsin.store.port import JobView
 
 _MAX_EXECUTIONS = 100

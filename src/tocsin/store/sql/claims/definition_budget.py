@@ -17,6 +17,9 @@ MAX_HELD = 128 << 20
 MAX_HELD_PER_NAMESPACE = 32 << 20
 """The bytes of large definitions that a node's claims may hold, give or take one request."""
 
+PLACEHOLDER_SIZE = 1_024
+"""What a placeholder adds to the size, because filling it in takes as long as decoding that."""
+
 RESERVE = 32 << 20
 SMALL_SHARE = 1 << 20
 """The reserve is for namespaces that hold less than this, so that four cannot keep out all."""
@@ -34,7 +37,7 @@ class DefinitionBudget:
         self._held = Counter(request.held_bytes)
         self._resting = request.resting
         self.sizes: dict[str, tuple[str, int]] = {}
-        """The namespace and ``decoded_size`` of each definition that was loaded, by job id."""
+        """The namespace and size of each definition that was loaded, by job id."""
         self.passed_over: set[str] = set()
         """The jobs that were not loaded."""
         self.without_room: set[str] = set()
@@ -52,7 +55,7 @@ class DefinitionBudget:
                 self.passed_over.add(job_id)
             else:
                 for row in self._statements.load_jobs(self._conn, [job_id]):
-                    size = row_size(row)
+                    size = row_size(row) + PLACEHOLDER_SIZE * row[7].count("{{")
                     self.sizes[job_id] = namespace, size
                     decoded += size
                     self._held[namespace] += size

@@ -19,14 +19,9 @@ from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import context_from_text, context_to_text
-from tocsin.domain.jobs.codec import (
-    attempts_from_json,
-    attempts_to_json,
-    json_text,
-    spec_from_json,
-    spec_text,
-)
+from tocsin.domain.jobs.codec import attempts_from_json, attempts_to_json, spec_from_json, spec_text
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json
+from tocsin.domain.json_text import json_text
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.pacing import give_way
 from tocsin.store.port import IdempotentRequest, Node

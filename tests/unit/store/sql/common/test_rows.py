@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from tests.support.strategies import json_values
-from tocsin.domain.jobs.codec import json_text
+from tocsin.domain.json_text import json_text
 from tocsin.store.sql.common.rows import load_json
 
 
