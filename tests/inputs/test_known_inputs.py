@@ -1,6 +1,7 @@
 """Inputs that once cost far more than their size, or caused a server error."""
 
 import json
+from hashlib import shake_128
 from itertools import count
 
 import pytest
@@ -12,6 +13,8 @@ from tests.inputs.readers import READERS
 from tests.inputs.stretching import NUMBER, Stretch
 from tocsin.delivery.request import CompiledTarget
 from tocsin.domain.duration import parse_duration
+from tocsin.domain.secrets.encodings import encoded_forms
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.services.jobs.parameters import read_parameters
 
@@ -68,6 +71,17 @@ def test_a_pattern_with_large_classes_costs_about_as_much_as_another(costly, pla
         assert not problems
 
     assert cost(read, declare(costly)) < 10 * cost(read, declare(plain))
+
+
+@pytest.mark.parametrize(("count", "length"), [(1_000, 40), (20, 500), (1, 60_000)])
+def test_masking_secrets_costs_about_as_much_as_encoding_them(count, length):
+    def secrets(number):
+        return [shake_128(b"%d %d" % (number, at)).hexdigest(length // 2) for at in range(count)]
+
+    def mask(values):
+        assert Mask(values)(f"%20 {values[0]}.") == "%20 [secret]."
+
+    assert cost(mask, secrets) < 50 * cost(lambda values: [*map(encoded_forms, values)], secrets)
 
 
 def test_spaces_in_a_duration_are_read_once():

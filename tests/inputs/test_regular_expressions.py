@@ -10,7 +10,6 @@ from tests.inputs.growth import find_growth
 from tests.support import scale
 from tocsin.domain import formats
 from tocsin.domain.schedule import dialects
-from tocsin.domain.secrets.value_masking import Mask
 
 LENGTH = 2_000
 FLOOR = 0.0002
@@ -37,7 +36,6 @@ BUILT_AT_RUNTIME = {
     "tocsin.domain.schedule.dialects": lambda: [
         re.compile(layout.mark) for layout in dialects._BARE
     ],
-    "tocsin.domain.secrets.value_masking": lambda: capture(lambda: Mask(["a %25"])("a %25")),
     "tocsin.domain.search.terms": "it has no repetition",
     "tocsin.delivery.auth.aws": "its one repetition ends at the character that must follow",
     "tocsin.cli.imports.import_command": "it matches options whole, against classes in sequence",

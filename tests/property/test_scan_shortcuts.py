@@ -2,25 +2,27 @@
 
 import html
 import json
+import re
 from base64 import b64encode
 from urllib.parse import quote, quote_plus
 
 from hypothesis import example, given
 from hypothesis import strategies as st
 
-from tocsin.domain.secrets.encodings import _TOKEN, _escaped_forms
-from tocsin.domain.secrets.value_masking import Mask
+from tocsin.domain.secrets.encodings import _TOKEN, _escaped_forms, encoded_forms
+from tocsin.domain.secrets.value_masking import MASK, Mask
 
 
-class Careful(Mask):
-    """Looks at every text closely."""
-
-    def __init__(self, values: tuple[str, ...]) -> None:
-        super().__init__(values)
-        self._starts = {""}
-
-    def _may_contain_secret(self, text: str) -> bool:
-        return True
+def build_reference(secrets):
+    """Match the secrets' encoded forms, and any spelling of them in a URL."""
+    forms = [re.escape(form) for secret in secrets for form in encoded_forms(secret) if form]
+    for secret in secrets:
+        spellings = (
+            [f"%(?:25)*{byte:02x}", *[re.escape(chr(byte))] * (byte < 128), *[r"\+"] * (byte == 32)]
+            for byte in secret.encode()
+        )
+        forms.append("".join(f"(?:{'|'.join(ways)})" for ways in spellings))
+    return re.compile("|".join(forms), re.IGNORECASE)
 
 
 SECRETS = st.text(min_size=4, max_size=24) | st.text('aks +%/&"ü\\\u017f', min_size=4, max_size=12)
@@ -59,11 +61,14 @@ def test_escaping_does_not_change_a_token(token: str) -> None:
     assert _escaped_forms(token) == {token}
 
 
-@given(answers(), st.booleans())
-@example((("pass word",), "pass+word"), False)
-@example((("sesame",), "\u017fe\u017fame"), False)
-def test_the_fast_scan_masks_the_same_as_the_full_scan(
-    answer: tuple[tuple[str, ...], str], truncated: bool
-) -> None:
+@given(answers())
+@example((("pass word",), "pass+word"))
+@example((("sesame",), "\u017fe\u017fame"))
+@example((("a%25b",), "%61%25b"))
+@example((("abc-xyz",), "%abc%2dxyz"))
+def test_no_spelling_of_a_secret_is_left(answer):
     secrets, text = answer
-    assert Mask(secrets)(text, truncated=truncated) == Careful(secrets)(text, truncated=truncated)
+    reference = build_reference(secrets)
+    assert not [part for part in Mask(secrets)(text).split(MASK) if reference.search(part)]
+    if "%" not in text and "+" not in text and not reference.search(text):
+        assert Mask(secrets)(text) == text

@@ -1,7 +1,7 @@
 """Masking the values of secrets in text."""
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterable, Iterator
 from typing import Any
 
 from tocsin.domain.secrets.encodings import encoded_forms
@@ -11,9 +11,8 @@ MASK = "[secret]"
 _MIN_PREFIX = 4
 """Minimum length of a truncated secret that is masked."""
 
-
-_MAX_URL_VALUE = 512
-"""Maximum length of a secret matched in every URL encoding; such patterns compile slowly."""
+_MAX_COMPARED = 100
+"""Forms up to which it pays to compare each with the others."""
 
 
 class Mask:
@@ -24,49 +23,45 @@ class Mask:
         forms = {form for value in set(values) for form in encoded_forms(value) if form}
         self._forms = sorted(forms, key=len, reverse=True)
         self._shortest = len(self._forms[-1]) if forms else 0
-        # The quick check can skip forms that contain a shorter form.
-        low = sorted({form.lower() for form in forms}, key=len)
-        self._low: list[str] = []
-        for form in low:
-            if not any(one in form for one in self._low):
-                self._low.append(form)
+        self._folded = sorted(set(map(_fold, forms)), key=len)
+        self._low = self._folded
+        if len(self._folded) <= _MAX_COMPARED:
+            # The quick check can skip forms that contain a shorter form.
+            self._low = []
+            for form in self._folded:
+                if not any(one in form for one in self._low):
+                    self._low.append(form)
         self._starts = {form[:_MIN_PREFIX] for form in forms if len(form) > _MIN_PREFIX}
         self._longest = max(map(len, forms), default=0)
-        self._spaced = [value.lower().replace("+", " ") for value in values if " " in value]
-        self._plain = all(value.isascii() for value in values)
-        self._pattern: re.Pattern[str] | None = None
+        self._in_urls = {form for value in values if value for form in _list_decoded_forms(value)}
+        self._has_spaces = any(" " in value for value in values)
 
-    def _may_contain_secret(self, text: str) -> bool:
-        if len(text) < self._shortest:
-            return False
-        if not self._plain or (not text.isascii() and _FOLDED.search(text)):
-            return True
-        low = text.lower()
+    def _find_secrets(self, text: str) -> Iterator[tuple[int, int]]:
+        """Yield the start and end of each secret, in no order."""
+        folded = _fold(text)
         for form in self._low:
-            if form in low:
-                return True
+            if form in folded:
+                yield from _find_all(self._folded, folded)
+                break
         # Any other spelling in a URL has a byte of the value encoded, or a plus for its space.
-        if "%" in low and (codes := _ENCODED.findall(low)):
-            used = "".join(self.values)
-            if "%" in used or any(chr(int(code, 16)) in used for code in set(codes)):
-                return True
-        return any(one in low.replace("+", " ") for one in self._spaced)
+        if "%" in folded or (self._has_spaces and "+" in folded):
+            spans = list(_find_all(self._in_urls, _decode_url(folded)))
+            starts = _list_starts(folded) if spans else ()
+            yield from ((starts[start], starts[end]) for start, end in spans)
 
     def __call__(self, text: str, *, truncated: bool = False) -> str:
         """Mask the secrets, including a partial one at the end of ``truncated`` text."""
         if not self._forms:
             return text
         masked = text
-        if self._may_contain_secret(text):
-            if self._pattern is None:
-                spelled = [
-                    _percent_encoding_pattern(v)
-                    for v in self.values
-                    if 0 < len(v) <= _MAX_URL_VALUE
-                ]
-                patterns = [*map(re.escape, self._forms), *spelled]
-                self._pattern = re.compile("|".join(patterns), re.IGNORECASE)
-            masked = self._pattern.sub(MASK, text)
+        if len(text) >= self._shortest and (spans := sorted(self._find_secrets(text))):
+            parts: list[str] = []
+            copied = 0
+            for start, stop in spans:
+                if start >= copied:
+                    parts += text[copied:start], MASK
+                copied = max(copied, stop)
+            masked = "".join(parts) + text[copied:]
         if truncated:
             end = masked[-self._longest :]
             if not any(start in end for start in self._starts):
@@ -97,17 +92,46 @@ class Mask:
         return longest
 
 
-_FOLDED = re.compile("[\u017f\u212a\u0130\u0131]")
-"""Characters that case-fold to ASCII."""
-
 _ENCODED = re.compile("%(?:25)*([0-9a-f]{2})")
+_OPEN_CODE = re.compile(r"%(?:25){0,8}[0-9a-f]?\Z")
 
 
-def _percent_encoding_pattern(value: str) -> str:
-    """Return a regular expression that matches a value, even if URL-encoded one or more times."""
-    return "".join(
-        (rf"(?:{re.escape(chr(byte))}|" if byte < 0x80 else "(?:")
-        + (r"\+|" if byte == 0x20 else "")
-        + rf"%(?:25)*{byte:02x})"
-        for byte in value.encode()
-    )
+def _fold(text: str) -> str:
+    """Return a text of the same length in lower case."""
+    if text.isascii():
+        return text.lower()
+    return text.translate({ord(one): one.upper().casefold()[0] for one in set(text)})
+
+
+def _decode_url(folded: str) -> str:
+    """Replace each byte that is URL-encoded, once or more often, with its character in Latin-1."""
+    return _fold(_ENCODED.sub(lambda code: chr(int(code[1], 16)), folded)).replace("+", " ")
+
+
+def _list_decoded_forms(value: str) -> Iterator[str]:
+    """Yield what ``_decode_url`` makes of a value. A percent sign may form a code with its ends."""
+    spelled = _fold(value.encode().decode("latin-1"))
+    whole = _OPEN_CODE.sub("", spelled)
+    for one in {spelled, whole if len(whole) >= _MIN_PREFIX else spelled}:
+        yield from (one.replace("+", " "), _decode_url(one))
+        if _ENCODED.match(f"%{one}"):
+            yield _decode_url(f"%{one}")
+
+
+def _list_starts(folded: str) -> list[int]:
+    """Return where each character of ``_decode_url`` begins in its input, and the input's end."""
+    starts: list[int] = []
+    end = 0
+    for code in _ENCODED.finditer(folded):
+        starts += range(end, code.start() + 1)
+        end = code.end()
+    return [*starts, *range(end, len(folded) + 1)]
+
+
+def _find_all(forms: Iterable[str], text: str) -> Iterator[tuple[int, int]]:
+    """Search without a regular expression, which would take seconds to compile for long secrets."""
+    for form in forms:
+        end = 0
+        while (start := text.find(form, end)) >= 0:
+            end = start + len(form)
+            yield start, end
