@@ -135,7 +135,8 @@ def test_the_calls_that_the_largest_job_catches_up_on_are_spread_out():
         fields = {"schedule": every(world, "1s", start=1, until=20), "misfire": {"grace": "1h"}}
         target = URL | {"body": [[]] * 85_000}
         (large,) = await create(world, "busy", [fields | {"target": target}])
-        (small,) = await create(world, "busy", [fields])
+        medium = {"target": URL | {"body_text": "x" * 17_000}}
+        (small,) = await create(world, "busy", [fields | medium])
         await world.living[0].stop()
         await world.sleep(30)
         world.start_node()

@@ -76,7 +76,7 @@ class RequestComposer:
     ) -> tuple[str, Headers, bytes, Mask | None]:
         """Return the next attempt's URL, headers and body, and a ``Mask`` for their secrets.
 
-        The input of a manual run replaces the job's body. Raises ``MissingSecret`` if a referenced
+        The input of a manual run replaces the job's body. Raises ``CannotRender``, for example if a
         secret is unavailable.
         """
         values = _NO_VALUES

@@ -10,7 +10,7 @@ from tocsin.delivery.request import (
     CompiledTarget,
     standard_headers,
 )
-from tocsin.domain.calls.placeholder_values import placeholder_values
+from tocsin.domain.calls.placeholder_values import CannotRender, placeholder_values
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
@@ -37,7 +37,7 @@ class _MaskedValues(dict[str, str]):
     def __missing__(self, name: str) -> str:
         try:
             return self._values[name]
-        except KeyError:
+        except (KeyError, CannotRender):
             return MASK
 
 

@@ -117,9 +117,10 @@ class CompiledTarget:
             return self._body
         # Parameters come from outside, and must not change the structure of the body.
         if escape := _choose_escape(self.target.headers):
+            inserted = {name: values[name] for name in self._body.names}
             values = {
-                name: escape(values[name]) if name.startswith(PARAM) else values[name]
-                for name in self._body.names
+                name: escape(value) if name.startswith(PARAM) else value
+                for name, value in inserted.items()
             }
         return self._body.render(values).encode()
 

@@ -7,6 +7,7 @@ from typing import assert_never
 
 from msgspec.structs import astuple
 
+from tocsin.domain.calls.placeholder_values import CannotRender, require_inserted_size
 from tocsin.domain.calls.placeholders import SECRET, Template
 from tocsin.domain.secrets.references import SIGNING_FIELD
 from tocsin.domain.secrets.value_masking import Mask
@@ -17,12 +18,12 @@ _HEADER = "target.headers."
 _BODY = "target.body"
 
 
-class MissingSecret(Exception):
+class MissingSecret(CannotRender):
     """A secret that a call uses does not exist, or cannot be decrypted."""
 
 
 def resolve_secret_values(vault: Vault, namespace: str, names: Iterable[str]) -> dict[str, str]:
-    """Map secret placeholders to values; raises ``MissingSecret`` if a secret is unavailable."""
+    """Map secret placeholders to values; raises ``CannotRender`` if they cannot be used."""
     found = {}
     for name in names:
         secret = vault.get(namespace, name)
@@ -32,6 +33,7 @@ def resolve_secret_values(vault: Vault, namespace: str, names: Iterable[str]) ->
                 f"set it with `tocsin secrets set {name}`"
             )
         found[SECRET + name] = secret.value
+    require_inserted_size(sum(map(len, found.values())))
     return found
 
 

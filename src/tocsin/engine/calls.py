@@ -39,6 +39,9 @@ class ResultSink(Protocol):
 START_BATCH = 64
 """Calls started per batch: 1 to 5 ms of work, depending on TLS and the machine."""
 
+MAX_BATCH_SECONDS = 0.02
+"""Any batch of calls to build ends after this time, because one can take milliseconds."""
+
 BATCH_SECONDS = 0.002
 """While many calls run, a batch ends after this time.
 
@@ -95,16 +98,16 @@ class CallRunner:
 
     def start_batch(self, now: Millis) -> bool:
         """Start a batch of calls; return whether more may start."""
-        claims: Iterator[BufferedClaim] = islice(self._lanes.take_startable(), START_BATCH)
-        if self._lanes.in_flight >= START_BATCH:
-            claims = self._limit_duration(claims)
-        return self.start(claims, now)
+        claims = islice(self._lanes.take_startable(), START_BATCH)
+        return self.start(self._limit_duration(claims), now)
 
     def _limit_duration(self, claims: Iterator[BufferedClaim]) -> Iterator[BufferedClaim]:
-        until = self._clock.monotonic() + BATCH_SECONDS
+        is_busy, monotonic = self._lanes.in_flight >= START_BATCH, self._clock.monotonic
+        began = monotonic()
         for count, buffered in enumerate(claims, 1):
             yield buffered
-            if not count % 16 and self._clock.monotonic() > until:
+            limit = BATCH_SECONDS if is_busy and not count % 16 else MAX_BATCH_SECONDS
+            if monotonic() - began > limit:
                 return
 
     def start(self, claims: Iterable[BufferedClaim], now: Millis) -> bool:

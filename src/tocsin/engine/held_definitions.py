@@ -30,8 +30,8 @@ class HeldDefinitions:
         self._copies: list[_Copy] = []
         self._rests: dict[str, float] = {}
         """The monotonic time at which each namespace's rest ends."""
-        self._last_calls: dict[str, float] = {}
-        """Likewise, when its last delayed call starts. A claim can have 500 runs of one job."""
+        self._next_calls: dict[str, float] = {}
+        """Likewise by job, when it may start another call. A claim can have 500 of its runs."""
 
     def add(self, claimed: ClaimResult, now: float) -> None:
         """Count the large definitions that a claim has decoded, also for skipped or queued runs."""
@@ -48,17 +48,17 @@ class HeldDefinitions:
                 self._rests[namespace] = start + size / SLOW_BYTES_PER_SECOND
 
     def space_out(self, claimed: ClaimResult, now: float) -> dict[str, Millis]:
-        """Return how long a large job's runs after the first must wait at least, by their ids."""
+        """Return by id how long runs must wait, so that those of a large job start in turn."""
         delays: dict[str, Millis] = {}
-        seen: set[str] = set()
-        self._last_calls = {name: at for name, at in self._last_calls.items() if at > now}
-        for claim in claimed.claims if claimed.large_definitions else ():
-            if claim.job.id in seen and (large := claimed.large_definitions.get(claim.job.id)):
-                namespace, size = large
-                at = self._last_calls.get(namespace, now) + size / SLOW_BYTES_PER_SECOND
-                self._last_calls[namespace] = at
-                delays[claim.execution.id] = round(1_000 * (at - now))
-            seen.add(claim.job.id)
+        if not claimed.large_definitions:
+            return delays
+        self._next_calls = {job_id: at for job_id, at in self._next_calls.items() if at > now}
+        for claim in claimed.claims:
+            if large := claimed.large_definitions.get(claim.job.id):
+                at = self._next_calls.get(claim.job.id, now)
+                self._next_calls[claim.job.id] = at + large[1] / SLOW_BYTES_PER_SECOND
+                if at > now:
+                    delays[claim.execution.id] = round(1_000 * (at - now))
         return delays
 
     def find_resting(self, now: float) -> frozenset[str]:

@@ -192,6 +192,15 @@ async def test_a_missing_secret_fails_the_run_before_it_starts(quick):
     assert await quick.outcome(execution) == ("failed", None, ["not_started"])
 
 
+async def test_values_that_add_up_to_too_much_fail_the_run_before_it_starts(quick):
+    runner = await quick.runner("db-1")
+    await quick.api.ask("PUT", "/api/v1/secrets/PW", status=201, json={"value": "x" * 60_000})
+    await quick.job({"args": ["{{ secret.PW }}"] * 5})
+    execution = await quick.trigger()
+    await runner.send(f"{execution}.1", "take", 409)
+    assert await quick.outcome(execution) == ("failed", None, ["not_started"])
+
+
 async def test_a_runner_is_registered_relabelled_rotated_and_removed(lab):
     api, path = lab.api, f"{RUNNERS}/db-1"
     made = (await api.ask("POST", RUNNERS, status=201, json={"name": "db-1"})).json()

@@ -146,8 +146,9 @@ async def test_namespaces_rest_in_turn_after_the_largest_definitions(store):
     assert await started(store) == ["a2"]
 
 
-async def test_the_runs_of_a_large_job_search_its_body_once(store, monkeypatch):
-    one = large("large", body=[*BODY, "since {{ attempt }}"], misfire=Misfire(grace=HOUR))
+@pytest.mark.parametrize("lists", [len(BODY), 300])
+async def test_the_runs_of_a_large_job_search_its_body_once(store, monkeypatch, lists):
+    one = large("large", body=[*BODY[:lists], "since {{ attempt }}"], misfire=Misfire(grace=HOUR))
     await add_due(store, replace(one, spec=replace(one.spec, schedule=every(SECOND))))
     search, searches = HttpTarget.placeholders, []
     monkeypatch.setattr(HttpTarget, "placeholders", lambda self: searches.append(1) or search(self))

@@ -301,8 +301,9 @@ def test_slow_starts_come_in_smaller_batches_once_many_calls_run() -> None:
         while running[-1] < len(hosts):
             await asyncio.sleep(0)
             running.append(bench.dispatcher.in_flight)
-        assert running[0] == START_BATCH
-        assert max(later - earlier for earlier, later in pairwise(running)) == 16
+        assert 16 < running[0] <= 21  # They have taken 20 ms.
+        busy = [count for count in running if count >= START_BATCH]
+        assert max(later - earlier for earlier, later in pairwise(busy)) == 16
 
     play(story)
 

@@ -22,7 +22,6 @@ from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
 from tocsin.domain.calls.placeholder_values import format_fire_time, placeholder_values
-from tocsin.domain.calls.placeholders import Template
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import DAY, SECOND
 from tocsin.domain.runners.command_runs import CommandResult
@@ -245,7 +244,6 @@ def _command_json(taken: TakenRun) -> dict[str, object]:
     target, number = taken.target, taken.run.attempt.number
     assert taken.run.job is not None  # noqa: S101  # its target was read
     values = placeholder_values(taken.run.job, taken.run.execution, number)
-    values.update(taken.secrets)
     return {
         "id": run_id(taken.run.attempt),
         **{name: values[name] for name in ("execution_id", "job_id", "job_name", "fire_time")},
@@ -254,8 +252,8 @@ def _command_json(taken: TakenRun) -> dict[str, object]:
         "attempt": number,
         "command": target.command,
         "shell": target.shell,
-        "args": [Template.parse(text).render(values) for text in target.args],
-        "env": {name: Template.parse(text).render(values) for name, text in target.env.items()},
+        "args": taken.args,
+        "env": taken.env,
         "user": target.user,
         "directory": target.directory,
         "stdin": target.stdin,

@@ -14,7 +14,8 @@ from tocsin.delivery.http import CallFailed, HttpOutcome, HttpRequest
 from tocsin.delivery.http.outcome import build_outcome
 from tocsin.delivery.http.timings import CallTrace
 from tocsin.delivery.http.url import parse_url
-from tocsin.delivery.secret_insertion import MissingSecret, resolve_secret_values
+from tocsin.delivery.secret_insertion import resolve_secret_values
+from tocsin.domain.calls.placeholder_values import CannotRender
 from tocsin.domain.credentials.model import Credential, CredentialType, CredentialUse
 from tocsin.domain.errors import InvalidInput, StoreError
 from tocsin.domain.extras import MissingExtra
@@ -154,7 +155,7 @@ class AuthenticatedClient:
             raise CallFailed("connection", f"cannot be loaded: {error}") from None
         except SecretUnavailable as error:
             raise CallFailed("connection", str(error)) from None
-        except MissingSecret as error:
+        except CannotRender as error:
             raise CallFailed("protocol", str(error)) from None
         if problem := self._catalog.grants.find_problem(namespace, credential):
             raise CallFailed("blocked", problem)

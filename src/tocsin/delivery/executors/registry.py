@@ -4,7 +4,8 @@ from collections.abc import Callable, Sequence
 
 from tocsin.delivery.executors.base import Executor, Outcome
 from tocsin.delivery.executors.log import LogExecutor
-from tocsin.delivery.secret_insertion import MissingSecret, resolve_secret_values
+from tocsin.delivery.secret_insertion import resolve_secret_values
+from tocsin.domain.calls.placeholder_values import CannotRender
 from tocsin.domain.credentials.model import CAPABILITY
 from tocsin.domain.deferred.settings import DEFERRED_CAPABILITY
 from tocsin.domain.executions.model import Attempt, ErrorKind
@@ -66,10 +67,9 @@ class ExecutorRouter:
         secrets = {}
         try:
             secrets = resolve_secret_values(self._vault, claim.job.namespace, names)
-        except MissingSecret as error:
-            outcome = Outcome(error_kind=ErrorKind.PROTOCOL, error=str(error), started=False)
-        else:
             outcome = await self._executors[kind].execute(claim, secrets)
+        except CannotRender as error:
+            outcome = Outcome(error_kind=ErrorKind.PROTOCOL, error=str(error), started=False)
         mask = Mask(secrets.values())
         attempt = Attempt(
             number=len(claim.execution.attempts) + 1,

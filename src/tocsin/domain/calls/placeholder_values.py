@@ -3,6 +3,8 @@
 from datetime import timedelta
 from functools import lru_cache
 
+from typing_extensions import override
+
 from tocsin.domain.calls.placeholders import DATE_NAMES, PARAM, SINCE_NAMES
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.run_context import NO_CONTEXT
@@ -15,18 +17,43 @@ from tocsin.domain.schedule.zones import to_local_datetime
 format_fire_time = lru_cache(1_024)(format_instant)
 """A cached timestamp formatter, because many executions have the same fire time."""
 
+MAX_INSERTED = 262_144
+"""The bytes that placeholders may add to one call, which is as much as a body can have."""
+
+
+class CannotRender(Exception):
+    """A call cannot be built, so its attempt fails without being sent."""
+
+
+def require_inserted_size(size: int) -> None:
+    """Raise ``CannotRender`` if the values for one call are too long."""
+    if size > MAX_INSERTED:
+        raise CannotRender(
+            f"the values of the job's placeholders add up to more than {MAX_INSERTED:,} bytes; "
+            "use fewer or shorter secrets and parameters"
+        )
+
 
 class RunValues(dict[str, str]):
     """Placeholder values by name. Dates, windows and parameters are computed when they are read."""
 
-    __slots__ = ("execution", "job")
+    __slots__ = ("execution", "inserted", "job")
 
     execution: Execution
     job: Job
+    inserted: int
+
+    @override
+    def __getitem__(self, name: str) -> str:
+        """Return a value to insert; raises ``CannotRender`` once they add up to too much."""
+        value = super().__getitem__(name)
+        self.inserted += len(value if value.isascii() else value.encode(errors="replace"))
+        require_inserted_size(self.inserted)
+        return value
 
     def __missing__(self, name: str) -> str:
-        self[name] = self._compute(name)
-        return self[name]
+        value = self[name] = self._compute(name)
+        return value
 
     def _compute(self, name: str) -> str:
         execution, spec = self.execution, self.job.spec
@@ -60,5 +87,5 @@ def placeholder_values(job: Job, execution: Execution, number: int) -> RunValues
         job_name=execution.job_name,
         attempt=str(number),
     )
-    values.job, values.execution = job, execution
+    values.job, values.execution, values.inserted = job, execution, 0
     return values

@@ -8,7 +8,7 @@ import json
 import re
 from collections.abc import Callable, Mapping
 from difflib import get_close_matches
-from functools import lru_cache
+from functools import cache, lru_cache
 from typing import TypeAlias
 from urllib.parse import quote
 
@@ -149,6 +149,8 @@ class Template:
         encode = encode or self._encode
         if encode is None and len(texts) == 2:
             return f"{texts[0]}{values[self._names[0]]}{texts[1]}"
+        if encode is not None and len(texts) > 3:
+            encode = cache(encode)  # A long value can be repeated.
         parts = [texts[0]]
         for name, text in zip(self._names, texts[1:], strict=True):
             value = values[name]

@@ -25,8 +25,8 @@ LANES = 1024
 """The number of concurrency groups (lanes). A hanging target blocks only its own group."""
 
 _LARGE = 16_384
-_last_large: tuple[object, bool] = None, False
-"""The last large target and its ``uses_since``, which a claim reads for each of a job's runs."""
+_last_costly: tuple[object, bool] = None, False
+"""The last costly target and its ``uses_since``, which a claim reads for each of a job's runs."""
 
 
 def _pack(target: "Target") -> bytes | None:
@@ -137,16 +137,15 @@ class Target(Value, frozen=True, gc=False):
     @property
     def uses_since(self) -> bool:
         """Whether the target has ``{{ since }}``, so that its runs have windows."""
-        global _last_large  # noqa: PLW0603  # a target has no room for a cache
-        last, found = _last_large
+        global _last_costly  # noqa: PLW0603  # a target has no room for a cache
+        last, found = _last_costly
         if last is self:
             return found
         packed = _pack(self)
-        found = (packed is None or b"since" in packed) and any(
-            name in SINCE_NAMES for _, name in self.placeholders()
-        )
-        if packed is None or len(packed) > _LARGE:
-            _last_large = self, found
+        searches = packed is None or b"since" in packed
+        found = searches and any(name in SINCE_NAMES for _, name in self.placeholders())
+        if searches or len(packed or b"") > _LARGE:
+            _last_costly = self, found
         return found
 
     def credential_use(self) -> CredentialUse | None:

@@ -8,7 +8,8 @@ from typing import Protocol
 
 from tocsin.cluster.bus import Bus
 from tocsin.domain.access.keys import secret_hash
-from tocsin.domain.calls.placeholders import SECRET
+from tocsin.domain.calls.placeholder_values import CannotRender, placeholder_values
+from tocsin.domain.calls.placeholders import SECRET, Template
 from tocsin.domain.deferred.attempts import DeferredAttempt, DeferredRun, Phase, WorkerResult
 from tocsin.domain.errors import Conflict, StoreUnavailable
 from tocsin.domain.executions.model import ErrorKind, Execution, State
@@ -56,6 +57,24 @@ class TakenRun:
     target: CommandTarget
     secrets: Mapping[str, str]
     """Values by ``secret.NAME``."""
+    args: Sequence[str]
+    env: Mapping[str, str]
+    """The target's, with their placeholders filled in."""
+
+
+def _fill_in_command(
+    run: DeferredRun, target: CommandTarget, secrets: Mapping[str, str]
+) -> TakenRun:
+    assert run.job is not None  # noqa: S101  # its target was read
+    values = placeholder_values(run.job, run.execution, run.attempt.number)
+    values.update(secrets)
+    return TakenRun(
+        run=run,
+        target=target,
+        secrets=secrets,
+        args=[Template.parse(text).render(values) for text in target.args],
+        env={name: Template.parse(text).render(values) for name, text in target.env.items()},
+    )
 
 
 def run_id(attempt: DeferredAttempt | UpcomingAttempt) -> str:
@@ -188,7 +207,12 @@ class CommandRunService:
                 message = f"the secret {name} does not exist, or cannot be decrypted"
                 raise await self._fail_before_start(run, runner, ErrorKind.NOT_STARTED, message)
             secrets[SECRET + name] = secret.value
-        return TakenRun(run=run, target=target, secrets=secrets)
+        try:
+            return _fill_in_command(run, target, secrets)
+        except CannotRender as error:
+            raise await self._fail_before_start(
+                run, runner, ErrorKind.NOT_STARTED, str(error)
+            ) from None
 
     async def heartbeat(self, runner: Runner, ref: str, claim: str) -> bool:
         """Record that a command is running; return whether it should be stopped."""
