@@ -202,6 +202,33 @@ def phases(
             for start in range(0, len(firing), 20)
         ] + [_request("while they fire", "GET", "/executions?limit=1")] * 500
 
+    def keywords() -> Sequence[Request]:
+        # Each form of each keyword fits the text up to its last bytes.
+        listed = [f"xxxé{number}xx" for number in range(100)]
+        filters = {"success_keywords": listed, "failure_keywords": listed}
+        target = {"url": f"{url}?bytes={MIB}", **filters}
+        job = {"schedule": YEARLY, "target": target, "retry": {"max_attempts": 1}}
+        reports = ({"status": "succeeded", "message": "x" * size} for size in (99_000, 900_000))
+        return [
+            _request("200 keywords", "PUT", "/monitors/searching", filters),
+            *(_request("200 keywords", "POST", "/monitors/searching/reports", r) for r in reports),
+            _request("200 keywords", "PUT", "/jobs/searching", job),
+            *[_request("a long response", "POST", "/jobs/searching/trigger")] * 3,
+        ]
+
+    def large_triggers() -> Sequence[Request]:
+        job = {"schedule": YEARLY, "target": {"url": url}, "pool": "held"}
+        trigger = _request(
+            "the largest body", "POST", "/jobs/held/trigger", {"body": [[]] * 85_000}
+        )
+        return [
+            _request("closed", "PUT", "/pools/held", {"concurrency": 0}),
+            _request("in a pool", "PUT", "/jobs/held", job),
+            *[trigger] * int(200 * scale),
+            _request("opened", "PUT", "/pools/held", {"concurrency": 200}),
+            *[_request("while they start", "GET", "/jobs/held")] * 100,
+        ]
+
     def large_calendars() -> Sequence[Request]:
         days = (date(2027, 1, 1) + timedelta(2 * number) for number in range(4_000))
         calendar = orjson.dumps({"closed": [f"{day} {'x' * 100}" for day in days]})
@@ -252,6 +279,8 @@ def phases(
     yield "large children", large_children
     yield "large calendars", large_calendars
     yield "many rules", many_rules
+    yield "keywords", keywords
+    yield "large triggers", large_triggers
     yield "deletions", deletions
     yield "every read", lambda: list(_reads(document))
     yield "every body", lambda: list(_full_bodies(document))

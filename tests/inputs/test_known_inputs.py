@@ -3,6 +3,7 @@
 import json
 from hashlib import shake_128
 from itertools import count
+from types import SimpleNamespace
 
 import pytest
 
@@ -11,6 +12,7 @@ from tests.api.operations import API
 from tests.inputs.growth import REPETITIONS, find_growth, measure
 from tests.inputs.readers import READERS
 from tests.inputs.stretching import NUMBER, Stretch
+from tocsin.delivery.http.excerpt import decode_excerpt
 from tocsin.delivery.request import CompiledTarget
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.secrets.encodings import encoded_forms
@@ -19,6 +21,7 @@ from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.services.jobs.parameters import read_parameters
 
 OFFICE = f"{API}/calendars/office"
+HEADERS = SimpleNamespace(ascii=True, encoding=None, charset="utf-8")
 DEEP = '{"a":' * 1_000 + "1" + "}" * 1_000
 
 
@@ -82,6 +85,14 @@ def test_masking_secrets_costs_about_as_much_as_encoding_them(count, length):
         assert Mask(values)(f"%20 {values[0]}.") == "%20 [secret]."
 
     assert cost(mask, secrets) < 50 * cost(lambda values: [*map(encoded_forms, values)], secrets)
+
+
+def test_control_characters_add_little_to_the_cost_of_an_excerpt():
+    def decode(body):
+        decode_excerpt(body, HEADERS, size=len(body), truncated=False)
+
+    controls = cost(decode, lambda number: b"\0" * (1_000_000 + number))
+    assert controls < 10 * cost(decode, lambda number: "é".encode() * (500_000 + number))
 
 
 def test_spaces_in_a_duration_are_read_once():

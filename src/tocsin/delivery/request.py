@@ -130,7 +130,7 @@ class CompiledTarget:
         """Return an execution's body and its kind. A manual run's input replaces the job's body."""
         if execution.input is None:
             return self.target.body_kind, self.body(values)
-        return _JSON, _encode_json(execution.input)
+        return _JSON, execution.input.encode()
 
     def headers(self, values: Mapping[str, str], kind: BodyKind) -> list[tuple[str, str]]:
         """Render the job's headers, adding a default ``Content-Type`` for the body ``kind``."""

@@ -52,7 +52,11 @@ class HeldDefinitions:
         delays: dict[str, Millis] = {}
         if not claimed.large_definitions:
             return delays
-        self._next_calls = {job_id: at for job_id, at in self._next_calls.items() if at > now}
+        self._next_calls = {
+            job_id: at
+            for job_id, at in self._next_calls.items()
+            if at > now and any(self._buffered.claims_of_job(job_id))
+        }
         for claim in claimed.claims:
             if large := claimed.large_definitions.get(claim.job.id):
                 at = self._next_calls.get(claim.job.id, now)

@@ -416,7 +416,7 @@ LARGE = replace(SMALL, response=ResponseExcerpt(excerpt="x" * 4_096, truncated=T
         ({"attempts": (LARGE,)}, False),
         ({"attempts": (SMALL, SMALL)}, False),
         ({"attempts": (build.failed_attempt(1),)}, False),
-        ({"input": {"brought": "along"}}, False),
+        ({"input": '"along"'}, False),
     ],
 )
 def test_a_compacted_execution_renders_the_same_event(

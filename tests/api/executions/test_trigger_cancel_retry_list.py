@@ -1,5 +1,6 @@
 """Triggering, finding, cancelling and retrying executions."""
 
+import json
 import re
 from typing import Any
 
@@ -76,7 +77,7 @@ class TestTrigger:
         execution = (await api.ask("POST", TRIGGER, status=202, json=body)).json()
         stored = await api.store.get_execution(execution["id"])
         assert stored is not None
-        assert stored.input == body["body"]
+        assert json.loads(stored.input) == body["body"]
 
     @pytest.mark.parametrize(
         ("body", "problem"),
@@ -265,7 +266,7 @@ class TestRetry:
         assert answer.headers["location"] == f"{EXECUTIONS}/{again['id']}"
         stored = await api.store.get_execution(again["id"])
         assert stored is not None
-        assert stored.input == {"n": 1}
+        assert stored.input == '{"n":1}'
         assert (await api.get(f"{EXECUTIONS}/{run.id}"))["state"] == "failed"
 
     async def test_retrying_a_live_execution_is_a_conflict(self, api: Api) -> None:

@@ -83,7 +83,7 @@ def kinds() -> list[Execution]:
         claimed(1),
         execution(OF, NOW + 2, available_at=NOW + 2),
         close_execution(execution(OF, NOW + 3), State.SKIPPED, Reason.MISFIRE, NOW + 9),
-        triggered(OF, NOW + 4, input={"a": 1}),
+        triggered(OF, NOW + 4, input='{"a":1}'),
         replace(claimed(5), queued=True),
         replace(claimed(6), attempts=(attempt(),)),
         replace(claimed(7), reason=Reason.REQUESTED, skipped_until=NOW + 8, skipped_count=2),

@@ -66,7 +66,7 @@ async def test_every_field_of_an_execution_is_kept(store: Store) -> None:
         reason=Reason.LOST,
         owner="inc-z",
         retry_of=execution(of).id,
-        input={"body": [1, None, 2.5, "ü\u0000\n", {}]},
+        input=r'{"body":[1,null,2.5,"ü\u0000\n",{}]}',
         attempts=(
             attempt(
                 1,
@@ -104,12 +104,12 @@ async def test_a_skipped_range_is_kept(store: Store) -> None:
 async def test_a_pending_execution_is_kept_with_its_input(store: Store) -> None:
     of = job()
     await add(store, of)
-    by_hand = triggered(of, NOW + 3, input="text, not JSON", available_at=NOW + 4)
+    by_hand = triggered(of, NOW + 3, input='"text"', available_at=NOW + 4)
     await trigger(store, by_hand, now=NOW + 3)
     assert await store.get_execution(by_hand.id) == by_hand
 
 
-@pytest.mark.parametrize("value", [0, False, "", [], {}, "null", 1e300, -(2**53)])
+@pytest.mark.parametrize("value", ["0", "false", '""', "[]", "{}", '"null"', "1e300"])
 async def test_an_input_is_kept_also_where_it_is_empty(store: Store, value: object) -> None:
     of = job()
     await add(store, of)
@@ -121,8 +121,8 @@ async def test_an_input_goes_out_with_the_claim(store: Store) -> None:
     of = job(schedule=every(HOUR, anchor=NOW + HOUR))
     await add(store, of)
     await join(store)
-    await trigger(store, triggered(of, input={"n": 1}))
-    assert (await claim_one(store)).execution.input == {"n": 1}
+    await trigger(store, triggered(of, input='{"n":1}'))
+    assert (await claim_one(store)).execution.input == '{"n":1}'
 
 
 # --- lists --------------------------------------------------------------------------------------

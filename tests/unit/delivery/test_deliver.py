@@ -142,8 +142,8 @@ TARGETS: list[dict[str, Any]] = [
     {"body_kind": BodyKind.BASE64, "body": "AAEC/w=="},
     {"path": "/{{ job_name }}?id={{ execution_id }}"},
     {"headers": (("X-Fire", "{{ fire_time_ms }}"), ("User-Agent", "x"))},
-    {"brought": {"with": "a trigger"}},
-    {"body_kind": BodyKind.TEXT, "body": "the job's own", "brought": [2]},
+    {"brought": '{"with":"a trigger"}'},
+    {"body_kind": BodyKind.TEXT, "body": "the job's own", "brought": "[2]"},
     {"attempts": [attempt(1, error_kind=ErrorKind.TIMEOUT), attempt(2)]},
 ]
 

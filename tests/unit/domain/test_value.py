@@ -38,7 +38,7 @@ def test_ending_an_execution_keeps_its_other_fields() -> None:
         exact=True,
         owner="inc-a",
         retry_of="another",
-        input={"a": 1},
+        input='{"a":1}',
         skipped_until=NOW + 3,
         skipped_count=4,
         attempts=(attempt(),),

@@ -32,7 +32,7 @@ from tocsin.domain.errors import (
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.value import Value
-from tocsin.services.monitors.keywords import GAP, KeywordScanner
+from tocsin.services.monitors.keywords import GAP, SHORT_BODY, KeywordScanner
 from tocsin.services.monitors.ping_urls import Ping, PingResult
 from tocsin.services.monitors.schemas import MAX_BODY
 
@@ -275,16 +275,19 @@ async def _read_body(
         size += len(chunk)
         body += chunk
         if scanner is not None:
-            scanner.feed(chunk)
+            await scanner.feed(chunk)
         elif size > MAX_BODY + _TAIL_BYTES:
             scanner = await create_scanner()
-            scanner.feed(bytes(body))
+            await scanner.feed(bytes(body))
         else:
             continue
         del body[MAX_BODY:-_TAIL_BYTES]
         if size > (_MAX_SCAN_BYTES if scanner.has_keywords else _MAX_READ_BYTES):
             break
-    if scanner is None:
-        return bytes(body) or None
-    head, tail = bytes(body[:MAX_BODY]), bytes(body[MAX_BODY:])
-    return head + GAP + scanner.omitted_keywords(head, tail) + tail
+    kept = bytes(body)
+    if scanner is not None:
+        head, tail = kept[:MAX_BODY], kept[MAX_BODY:]
+        kept = head + GAP + scanner.omitted_keywords(head, tail) + tail
+    if len(kept) > SHORT_BODY:
+        await (scanner or await create_scanner()).search_ahead(kept)
+    return kept or None

@@ -7,6 +7,11 @@ from tocsin.delivery.http.headers import ResponseHeaders
 
 _CONTROL_BYTES = bytes(b for b in range(0x20) if b not in b"\t\n\r") + b"\x7f"
 _CONTROL = re.compile(r"[\x00-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]")
+_PICTURES = {
+    **{chr(code): chr(0x2400 + code) for code in _CONTROL_BYTES},
+    "\x7f": "\u2421",
+    **dict.fromkeys(map(chr, range(0x80, 0xA0)), "\ufffd"),
+}
 _BYTE_ORDER_MARKS = {
     "utf-16": (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE),
     "utf-32": (codecs.BOM_UTF32_LE, codecs.BOM_UTF32_BE),
@@ -43,16 +48,13 @@ def decode_excerpt(
     decoder = codecs.getincrementaldecoder(charset)("replace")
     # Drop a partial character left at the end by truncation.
     text = decoder.decode(start, final=not truncated)
-    return _CONTROL.sub(_replace_control_character, text)
+    if _CONTROL.search(text):
+        # A callback for each one would stop the node for half a second per megabyte.
+        for control, picture in _PICTURES.items():
+            text = text.replace(control, picture)
+    return text
 
 
 def is_compressed(excerpt: str) -> bool:
     """Whether an excerpt is only the note that ``decode_excerpt`` gives for a compressed body."""
     return _COMPRESSED.fullmatch(excerpt) is not None
-
-
-def _replace_control_character(control: re.Match[str]) -> str:
-    code = ord(control[0])
-    if code < 0x20:
-        return chr(0x2400 + code)
-    return "\u2421" if code == 0x7F else "\ufffd"

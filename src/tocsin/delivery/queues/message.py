@@ -8,7 +8,6 @@ from tocsin.delivery.request import (
 )
 from tocsin.domain.calls.placeholder_values import placeholder_values
 from tocsin.domain.calls.placeholders import Template
-from tocsin.domain.targets.http import BodyKind
 from tocsin.domain.targets.message import MessageTarget
 from tocsin.store.port import Claim
 
@@ -24,9 +23,9 @@ class Message:
         compiled = CompiledTarget(target.request)
         kind, self.body = compiled.execution_body(execution, values)
         self.id = execution.id
-        self.headers = dict(compiled.headers(values, BodyKind.NONE))
-        typed = {name.lower(): value for name, value in compiled.headers(values, kind)}
-        self.content_type = typed.get("content-type")
+        headers = compiled.headers(values, kind)
+        self.headers = dict(headers[: len(target.request.headers)])  # Without the default type.
+        self.content_type = {name.lower(): value for name, value in headers}.get("content-type")
         lines = standard_headers(execution, number, 0).splitlines()
         self.standard_headers = dict(
             line.split(": ", 1) for line in lines if not line.startswith("webhook-")

@@ -1,11 +1,17 @@
 """Success and failure keywords: case-sensitive text that decides whether a run succeeded."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import Any
 
 from tocsin.domain.value import Value
+
+SLOW_SEARCH = 5_000_000
+"""Bytes times forms of keywords: up to 20 ms."""
+
+_STEP = 65_536
+"""The bytes that a slow search reads at once, while no other thread can run."""
 
 
 @lru_cache(maxsize=4_096)
@@ -19,10 +25,36 @@ def encode_keyword(keyword: str) -> tuple[bytes, ...]:
     return tuple(dict.fromkeys("".join(parts).encode() for parts in (keyword, lower, upper)))
 
 
+def is_slow_search(keywords: Iterable[str], size: int) -> bool:
+    """Whether searching so many bytes could hold up the node. Such a search needs a thread."""
+    return sum(len(encode_keyword(keyword)) for keyword in keywords) * size > SLOW_SEARCH
+
+
 def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
-    """Return the first of the keywords that UTF-8 text contains."""
-    found = (keyword for keyword in keywords for form in encode_keyword(keyword) if form in data)
-    return next(found, None)
+    """Return the first of the keywords that UTF-8 text contains.
+
+    The result of a slow search is kept, so that a thread can do it ahead of a transaction.
+    """
+    if not is_slow_search(keywords, len(data)):
+        return next((key for key in keywords for form in encode_keyword(key) if form in data), None)
+    kept = _cache_entry(tuple(keywords), len(data), hash(data))
+    if not kept:
+        kept.append(next((key for key in keywords if _search_in_steps(key, data)), None))
+    return kept[0]
+
+
+def _search_in_steps(keyword: str, data: bytes) -> bool:
+    return any(
+        data.find(form, start, start + _STEP + len(form)) >= 0
+        for form in encode_keyword(keyword)
+        for start in range(0, len(data), _STEP)
+    )
+
+
+@lru_cache(maxsize=256)
+def _cache_entry(_keywords: tuple[str, ...], _length: int, _hash: int) -> list[str | None]:
+    """Return the list for a search's result. The text is no key, because it may have secrets."""
+    return []
 
 
 def describe_mismatch(searched: str, failure_keyword: str | None) -> str:
@@ -47,6 +79,10 @@ class Keywords(Value, frozen=True, kw_only=True):
 
     success: tuple[str, ...] = ()
     failure: tuple[str, ...] = ()
+
+    def are_slow_to_find(self, size: int) -> bool:
+        """Apply ``is_slow_search`` to both kinds."""
+        return is_slow_search(self.success + self.failure, size)
 
     def check(self, data: bytes, searched: str) -> str | None:
         """Return why a whole text fails the run, or ``None``."""

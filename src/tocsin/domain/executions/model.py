@@ -184,8 +184,8 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
     retry_of: str | None = None
     original_fire_time: Millis | None = None
     """The fire time of the period that a manual retry, or a trigger for a past time, runs."""
-    input: Json = None
-    """The body sent with a trigger; replaces the target's body unless ``None``."""
+    input: str | None = None
+    """The JSON sent with a trigger, which replaces the target's body. Decoded, it can take 5 MB."""
     context: RunContext | None = None
     skipped_until: Millis | None = None
     """The last fire time of a skipped range, if it covers more than one."""

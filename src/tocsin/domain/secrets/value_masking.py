@@ -11,6 +11,9 @@ MASK = "[secret]"
 _MIN_PREFIX = 4
 """Minimum length of a truncated secret that is masked."""
 
+_MIN_PART = 7
+"""Minimum length of a secret's part that is masked in a URL; shorter ones match by chance."""
+
 _MAX_COMPARED = 100
 """Forms up to which it pays to compare each with the others."""
 
@@ -34,6 +37,10 @@ class Mask:
         self._starts = {form[:_MIN_PREFIX] for form in forms if len(form) > _MIN_PREFIX}
         self._longest = max(map(len, forms), default=0)
         self._in_urls = {form for value in values if value for form in _list_decoded_forms(value)}
+        # A stray percent sign forms a code with the start of a value.
+        self._after_percent = {
+            _decode_url(f"%{form}") for form in self._in_urls if _ENCODED.match(f"%{form}")
+        }
         self._has_spaces = any(" " in value for value in values)
 
     def _find_secrets(self, text: str) -> Iterator[tuple[int, int]]:
@@ -45,9 +52,15 @@ class Mask:
                 break
         # Any other spelling in a URL has a byte of the value encoded, or a plus for its space.
         if "%" in folded or (self._has_spaces and "+" in folded):
-            spans = list(_find_all(self._in_urls, _decode_url(folded)))
+            decoded = _decode_url(folded)
+            spans = list(_find_all(self._in_urls | self._after_percent, decoded))
             starts = _list_starts(folded) if spans else ()
-            yield from ((starts[start], starts[end]) for start, end in spans)
+            for first, last in spans:
+                start, end = starts[first], starts[last]
+                if decoded[first:last] in self._in_urls:
+                    yield start, end
+                elif _decode_url(folded[start + 1 : end]) in self._in_urls:
+                    yield start + 1, end
 
     def __call__(self, text: str, *, truncated: bool = False) -> str:
         """Mask the secrets, including a partial one at the end of ``truncated`` text."""
@@ -66,10 +79,8 @@ class Mask:
             end = masked[-self._longest :]
             if not any(start in end for start in self._starts):
                 return masked
-            for form in self._forms:
-                for size in range(min(len(form) - 1, len(masked)), _MIN_PREFIX - 1, -1):
-                    if masked.endswith(form[:size]):
-                        return masked[:-size] + MASK
+            if (size := self.partial_secret_length(masked)) >= _MIN_PREFIX:
+                return masked[:-size] + MASK
         return masked
 
     def mask_json(self, value: Any) -> Any:
@@ -105,17 +116,17 @@ def _fold(text: str) -> str:
 
 def _decode_url(folded: str) -> str:
     """Replace each byte that is URL-encoded, once or more often, with its character in Latin-1."""
-    return _fold(_ENCODED.sub(lambda code: chr(int(code[1], 16)), folded)).replace("+", " ")
+    parts = _ENCODED.split(folded)
+    parts[1::2] = bytes.fromhex("".join(parts[1::2])).decode("latin-1")
+    return _fold("".join(parts)).replace("+", " ")
 
 
 def _list_decoded_forms(value: str) -> Iterator[str]:
-    """Yield what ``_decode_url`` makes of a value. A percent sign may form a code with its ends."""
+    """Yield what ``_decode_url`` makes of a value, whose end may form a code with what follows."""
     spelled = _fold(value.encode().decode("latin-1"))
-    whole = _OPEN_CODE.sub("", spelled)
-    for one in {spelled, whole if len(whole) >= _MIN_PREFIX else spelled}:
+    closed = _OPEN_CODE.sub("", spelled)
+    for one in {spelled, closed if len(closed) >= _MIN_PART else spelled}:
         yield from (one.replace("+", " "), _decode_url(one))
-        if _ENCODED.match(f"%{one}"):
-            yield _decode_url(f"%{one}")
 
 
 def _list_starts(folded: str) -> list[int]:

@@ -12,6 +12,7 @@ from tocsin.domain.executions.output_keywords import apply_keywords, search_outp
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
+from tocsin.services.executions.slow_searches import search_output_ahead
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port import DeferredStore
@@ -51,6 +52,7 @@ class DeferredService:
         """
         found, secret = await self._authorize(token)
         masker = await self.build_masker(found, secret)
+        await search_output_ahead(found, data, offset)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = search_output(deferred.heartbeat(run, now), data, offset)

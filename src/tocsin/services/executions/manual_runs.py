@@ -19,7 +19,7 @@ def manual_execution(
     trigger: TriggerKind,
     salt: str,
     now: Millis,
-    body: Json,
+    body: str | None,
     *,
     params: Mapping[str, str] | None = None,
 ) -> Execution:

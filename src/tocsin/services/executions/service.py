@@ -28,6 +28,7 @@ from tocsin.domain.formats import PAST_TRIGGER, SUPERSESSION
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
+from tocsin.domain.json_text import json_text
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import needs_parents
 from tocsin.domain.periods.reader import PeriodReader
@@ -440,7 +441,7 @@ def _superseded(guard: UpgradeGuard) -> Reason:
     return Reason.SUPERSEDED if guard.allows(SUPERSESSION) else Reason.CHANGED
 
 
-def _read_body(body: Json, target: Target) -> Json:
+def _read_body(body: Json, target: Target) -> str | None:
     problems: Problems = []
     if body is not None:
         check_json_body(body, "body", problems)
@@ -449,4 +450,4 @@ def _read_body(body: Json, target: Target) -> Json:
     if body is not None and not target.accepts_input:
         message = f"is not accepted by a {target.kind} job; trigger it without a body"
         raise InvalidInput.of("body", message, "conflict")
-    return body
+    return None if body is None else json_text(body)

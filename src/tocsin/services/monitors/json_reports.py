@@ -152,7 +152,7 @@ class ReportService(ScopedService):
             note = sanitize_text(f"ignored {', '.join(ignored)}: {reason}")
             report = replace(report, error=note[:MAX_ERROR])
         if message := fields.get("message"):
-            report = replace(report, body=_truncate_message(message, found.monitor.spec))
+            report = replace(report, body=await _truncate_message(message, found.monitor.spec))
         updated = await self._ingester.ingest(found.monitor.id, report)
         if conflict is not None:
             raise Conflict(f"the report was stored, but {conflict}", code=conflict.code)
@@ -224,14 +224,14 @@ def _find_schema_error(definition: dict[str, Any]) -> InvalidInput | None:
     return None
 
 
-def _truncate_message(message: str, spec: MonitorSpec) -> bytes:
+async def _truncate_message(message: str, spec: MonitorSpec) -> bytes:
     """Return the last ``MAX_BODY`` bytes of a message, preceded by keywords from the rest."""
-    body = sanitize_text(message).encode()
-    if len(body) <= MAX_BODY:
-        return body
-    scanner, tail = KeywordScanner(spec), body[-MAX_BODY:]
-    scanner.feed(body)
-    return scanner.omitted_keywords(tail) + tail
+    body, scanner = sanitize_text(message).encode(), KeywordScanner(spec)
+    if len(body) > MAX_BODY:
+        await scanner.feed(body)
+        body = scanner.omitted_keywords(body[-MAX_BODY:]) + body[-MAX_BODY:]
+    await scanner.search_ahead(body)
+    return body
 
 
 def sanitize_text(text: str) -> str:

@@ -4,11 +4,20 @@ Reports are classified by their stored body, so keywords from the omitted part a
 place. The history then also shows why a report failed.
 """
 
-from tocsin.domain.executions.keywords import encode_keyword
+from functools import partial
+
+from tocsin.domain.executions.keywords import encode_keyword, find_keyword, is_slow_search
 from tocsin.domain.monitors.model import MonitorSpec
+from tocsin.pacing import giving_way, run_aside
 
 GAP = "\n[…]\n".encode()
 """Marks an omitted part of a body. It has no word or number that a keyword could match."""
+
+SHORT_BODY = 4_096
+"""No monitor's keywords take long to find in so many bytes."""
+
+_TURN = "*keywords"
+"""The slow searches of all monitors take turns, because a ping's namespace is not known yet."""
 
 
 class KeywordScanner:
@@ -20,6 +29,7 @@ class KeywordScanner:
             if spec is not None and spec.has_keyword_filters
             else ()
         )
+        self._kinds = kinds
         self._wanted = [
             [form for keyword in kind for form in encode_keyword(keyword)] for kind in kinds if kind
         ]
@@ -32,14 +42,26 @@ class KeywordScanner:
         """Whether the monitor has keywords to search for."""
         return self._longest > 0
 
-    def feed(self, chunk: bytes) -> None:
+    async def feed(self, chunk: bytes) -> None:
         """Search the next chunk of the body."""
+        if any(is_slow_search(kind, len(chunk)) for kind in self._kinds):
+            await run_aside(_TURN, partial(self._search, chunk))
+        else:
+            self._search(chunk)
+
+    async def search_ahead(self, body: bytes) -> None:
+        """Do the slow searches of the body to store, so that its transaction has their results."""
+        for kind in self._kinds:
+            if is_slow_search(kind, len(body)):
+                await run_aside(_TURN, partial(find_keyword, kind, body))
+
+    def _search(self, chunk: bytes) -> None:
         if not self._wanted:
             return
         text = self._overlap + chunk
         self._overlap = text[-self._longest :]
         for kind in self._wanted.copy():
-            if found := next((keyword for keyword in kind if keyword in text), None):
+            if found := next((form for form in giving_way(kind) if form in text), None):
                 self._found.append(found)
                 self._wanted.remove(kind)
 

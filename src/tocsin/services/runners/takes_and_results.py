@@ -32,6 +32,7 @@ from tocsin.domain.targets.command import CommandTarget
 from tocsin.group_commit import GroupCommit
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.executions.deferred_reports import DeferredService
+from tocsin.services.executions.slow_searches import search_output_ahead
 from tocsin.services.runners.early_takes import EarlyRunRequests
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import DeferredStore, ExecutionStore, RunnerReader
@@ -229,6 +230,7 @@ class CommandRunService:
         """Store output, which counts as a heartbeat; return whether the command should stop."""
         found, _ = await self._get_claimed_run(runner, ref, claim)
         masker = await self._deferred.build_masker(found)
+        await search_output_ahead(found, data, offset, runner.name)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = command_runs.heartbeat(run, runner.name, now)

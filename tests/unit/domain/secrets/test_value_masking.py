@@ -91,3 +91,9 @@ def test_a_value_that_was_cut_off_is_masked() -> None:
 
 def test_the_longer_value_is_masked_as_a_whole() -> None:
     assert Mask(["abcd", "abcdefgh"])("abcdefgh abcd") == "[secret] [secret]"
+
+
+@pytest.mark.parametrize("secret", ["2020", "5432", "2525", "pass%"])
+def test_a_short_secret_masks_no_ordinary_text_beside_a_percent_sign(secret):
+    text = "HTTP 200 OK, int32, 100% done, password"
+    assert Mask([secret])(text) == text
