@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Collection, Iterable, Iterator
+from string import hexdigits
 from typing import Any
 
 from tocsin.domain.secrets.encodings import encoded_forms
@@ -13,6 +14,9 @@ _MIN_PREFIX = 4
 
 _MIN_PART = 7
 """Minimum length of a secret's part that is masked in a URL; shorter ones match by chance."""
+
+_SWALLOWED = range(1, 5)
+"""How many characters of a secret can belong to a code, as in ``%2541``."""
 
 _MAX_COMPARED = 100
 """Forms up to which it pays to compare each with the others."""
@@ -37,9 +41,12 @@ class Mask:
         self._starts = {form[:_MIN_PREFIX] for form in forms if len(form) > _MIN_PREFIX}
         self._longest = max(map(len, forms), default=0)
         self._in_urls = {form for value in values if value for form in _list_decoded_forms(value)}
-        # A stray percent sign forms a code with the start of a value.
-        self._after_percent = {
-            _decode_url(f"%{form}") for form in self._in_urls if _ENCODED.match(f"%{form}")
+        # A stray percent sign can form a code with the first digits of a value.
+        self._tails = {
+            form[size:]
+            for form in self._in_urls
+            for size in _SWALLOWED
+            if size < len(form) and not form[:size].strip(hexdigits)
         }
         self._has_spaces = any(" " in value for value in values)
 
@@ -53,14 +60,14 @@ class Mask:
         # Any other spelling in a URL has a byte of the value encoded, or a plus for its space.
         if "%" in folded or (self._has_spaces and "+" in folded):
             decoded = _decode_url(folded)
-            spans = list(_find_all(self._in_urls | self._after_percent, decoded))
-            starts = _list_starts(folded) if spans else ()
-            for first, last in spans:
-                start, end = starts[first], starts[last]
-                if decoded[first:last] in self._in_urls:
-                    yield start, end
-                elif _decode_url(folded[start + 1 : end]) in self._in_urls:
-                    yield start + 1, end
+            whole, tails = (list(_find_all(one, decoded)) for one in (self._in_urls, self._tails))
+            starts = _list_starts(folded) if whole or tails else ()
+            yield from ((starts[first], starts[last]) for first, last in whole)
+            for first, last in tails:
+                before, end = starts[max(0, first - 1)], starts[last]
+                for start in (starts[first] - size for size in _SWALLOWED):
+                    if start > before and _decode_url(folded[start:end]) in self._in_urls:
+                        yield start, end
 
     def __call__(self, text: str, *, truncated: bool = False) -> str:
         """Mask the secrets, including a partial one at the end of ``truncated`` text."""
