@@ -1,6 +1,7 @@
 """Every regular expression in the source takes linear time, whatever the text."""
 
 import re
+from functools import partial
 
 import pytest
 
@@ -49,7 +50,9 @@ def find_fault(expression):
     is_binary = isinstance(expression.pattern.pattern, bytes)
     read = (lambda text: run(text.encode("latin-1"))) if is_binary else run
     for text in derive_texts(expression.pattern, mixed=scale.exhaustive):
-        if growth := find_growth(read, text, LENGTH, floor=FLOOR):
+        # Twice, because among thousands of such short calls a busy machine slows some fourfold.
+        find = partial(find_growth, read, text, LENGTH, floor=FLOOR)
+        if growth := find() and find():
             return f"{expression.place} {expression.pattern.pattern!r}: {text}: {growth}"
     return None
 

@@ -6,8 +6,6 @@ import pytest
 
 from tests.api.operations import API
 from tests.api.runners.commands import lab
-from tests.unit.delivery.test_deliver import delivering, response
-from tocsin.delivery.deliver import HttpCaller
 from tocsin.domain.executions import keywords
 
 __all__ = ["lab"]
@@ -61,16 +59,4 @@ async def test_the_output_of_a_command(lab, searches):
     await runner.output(run, 0, b"y" * 65_535 + b"xx")
     await runner.send(run, "result", exit_code=0)
     assert await lab.outcome(execution) == ("failed", None, ["keyword"])
-    assert is_aside(searches)
-
-
-async def test_the_response_of_a_call(searches):
-    wanted = keywords.keywords_from_json(KEYWORDS)
-    async with delivering([response(b"y" * 900_000 + b"xx")]) as calls:
-        caller = HttpCaller(
-            client=calls.client, clock=calls.clock, node_name="a", max_response=2**20, excerpt=4
-        )
-        assert caller.prepare(calls.claim(keywords=wanted), 0) is None
-        result = await caller.call(calls.claim(keywords=wanted))
-    assert result.attempt.error == 'the response contains "xx"'
     assert is_aside(searches)

@@ -3,6 +3,7 @@
 import asyncio
 import base64
 import re
+import threading
 import time
 from collections.abc import AsyncIterator, Sequence
 from contextlib import asynccontextmanager
@@ -440,6 +441,25 @@ async def test_the_202_of_deferred_work_is_not_searched_but_another_response_is(
     async with delivering([ANSWER, response(b"queued", 202), response(b"queued")]) as lab:
         kinds = [(await lab.long(lab.claim(**target))).attempt.error_kind for _ in range(2)]
     assert kinds == [None, ErrorKind.KEYWORD]
+
+
+async def test_a_large_response_is_searched_for_many_keywords_in_a_thread(monkeypatch):
+    keywords = Keywords(failure=(*(f"absent-{number}" for number in range(99)), "xx"))
+    check, threads = Keywords.check, []
+
+    def note(*args):
+        threads.append(threading.current_thread())
+        return check(*args)
+
+    monkeypatch.setattr(Keywords, "check", note)
+    async with delivering([response(b"y" * 900_000 + b"xx")]) as lab:
+        caller = HttpCaller(
+            client=lab.client, clock=lab.clock, node_name="a", max_response=2**20, excerpt=4
+        )
+        assert caller.prepare(lab.claim(keywords=keywords), NOW) is None
+        result = await caller.call(lab.claim(keywords=keywords))
+    assert result.attempt.error == 'the response contains "xx"'
+    assert [thread is threading.current_thread() for thread in threads] == [False]
 
 
 async def test_a_keyword_is_found_at_the_end_of_a_large_response() -> None:
