@@ -80,3 +80,11 @@ def test_no_spelling_of_a_secret_is_left(answer):
     assert not [part for part in Mask(secrets)(text).split(MASK) if reference.search(part)]
     if "%" not in text and "+" not in text and not reference.search(text):
         assert Mask(secrets)(text) == text
+
+
+@given(answers())
+def test_the_quick_check_of_a_truncated_text_changes_nothing(answer):
+    secrets, text = answer
+    careful = Mask(secrets)
+    careful._starts = {""}
+    assert Mask(secrets)(text, truncated=True) == careful(text, truncated=True)

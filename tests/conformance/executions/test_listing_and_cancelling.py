@@ -109,7 +109,9 @@ async def test_a_pending_execution_is_kept_with_its_input(store: Store) -> None:
     assert await store.get_execution(by_hand.id) == by_hand
 
 
-@pytest.mark.parametrize("value", ["0", "false", '""', "[]", "{}", '"null"', "1e300"])
+@pytest.mark.parametrize(
+    "value", ["0", "false", '""', "[]", "{}", '"null"', "1e300", str(-(2**53))]
+)
 async def test_an_input_is_kept_also_where_it_is_empty(store: Store, value: object) -> None:
     of = job()
     await add(store, of)

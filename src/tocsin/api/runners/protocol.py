@@ -21,7 +21,7 @@ from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_bytes, read_json
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
-from tocsin.domain.calls.placeholder_values import format_fire_time, placeholder_values
+from tocsin.domain.calls.placeholder_values import format_fire_time
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.instant import DAY, SECOND
 from tocsin.domain.runners.command_runs import CommandResult
@@ -241,15 +241,16 @@ async def _cancel_on_disconnect(request: Request, work: Coroutine[Any, Any, T]) 
 
 
 def _command_json(taken: TakenRun) -> dict[str, object]:
-    target, number = taken.target, taken.run.attempt.number
-    assert taken.run.job is not None  # noqa: S101  # its target was read
-    values = placeholder_values(taken.run.job, taken.run.execution, number)
+    target, execution = taken.target, taken.run.execution
     return {
         "id": run_id(taken.run.attempt),
-        **{name: values[name] for name in ("execution_id", "job_id", "job_name", "fire_time")},
-        "period": format_fire_time(taken.run.execution.nominal_time),
-        "not_before_ms": taken.run.execution.logical_time,
-        "attempt": number,
+        "execution_id": execution.id,
+        "job_id": execution.job_id,
+        "job_name": execution.job_name,
+        "fire_time": format_fire_time(execution.logical_time),
+        "period": format_fire_time(execution.nominal_time),
+        "not_before_ms": execution.logical_time,
+        "attempt": taken.run.attempt.number,
         "command": target.command,
         "shell": target.shell,
         "args": taken.args,

@@ -13,8 +13,8 @@ from tocsin.pacing import giving_way, run_aside
 GAP = "\n[…]\n".encode()
 """Marks an omitted part of a body. It has no word or number that a keyword could match."""
 
-SHORT_BODY = 4_096
-"""No monitor's keywords take long to find in so many bytes."""
+SHORT_BODY = 16_384
+"""No search of so many bytes is slow: a list has at most 100 keywords, of three forms each."""
 
 _TURN = "*keywords"
 """The slow searches of all monitors take turns, because a ping's namespace is not known yet."""
