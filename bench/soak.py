@@ -50,13 +50,15 @@ def _hold(bench: Bench, rate: int, seconds: int, *, postgres: bool) -> sustained
     env = {"TOCSIN_RETENTION": f"{max(60, 2 * seconds // PARTS)}s"}
     with bench.fast_receiver() as receiver, bench.cluster(postgres=postgres, env=env) as cluster:
         load = Steady(rate=rate, start=0, seconds=sustained.WARM_UP + seconds)
-        load = replace(load, start=now_ms() + 5_000 + load.recurring_jobs // 2)
+        load = replace(load, start=now_ms() + 5_000 + 3 * load.recurring_jobs)
         features.create_jobs(cluster, receiver, features.MIXED, load)
-        values = {"rate": float(rate), **dict(_watch(bench, cluster, load, seconds))}
+        if now_ms() > load.start:
+            raise RuntimeError("the jobs were not created in time: is the machine busy?")
+        values = {"rate": float(rate), **dict(_watch(bench, cluster, receiver, load, seconds))}
         sleep_until(load.end + 3_000)
         failure, delays = sustained.judge(load, _omit_retries(receiver))
         achieved = receiver.logged() / (load.seconds + 3)
-    bench.say(f"{rate:,}/s for {seconds} s: {failure or 'sustained'}")
+    bench.say(f"{rate:,}/s for {seconds} s: {failure or 'sustained'}, p99 {delays['p99']:,.0f} ms")
     return sustained.Trial(failure=failure, achieved=achieved, values=values | delays)
 
 
@@ -70,15 +72,17 @@ def _omit_retries(receiver: Nginx) -> Iterator[tuple[int, int, int | None]]:
 
 
 def _watch(
-    bench: Bench, cluster: Cluster, load: Steady, seconds: int
+    bench: Bench, cluster: Cluster, receiver: Nginx, load: Steady, seconds: int
 ) -> Iterator[tuple[str, float]]:
     """Yield the figures of each part."""
     begin = load.end - 1_000 * seconds
     sleep_until(begin)
     for part in range(PARTS):
         end = begin + 1_000 * seconds * (part + 1) // PARTS
+        before = receiver.logged()
         (cpu,) = pairs.cpu_during([cluster], partial(sleep_until, end))
         figures = {
+            "calls": receiver.logged() - before,
             "CPU per run": 1e6 * cpu * PARTS / (load.rate * seconds),
             "memory": memory_mb(cluster.first.pid),
             "history": cluster.query("SELECT count(*) FROM executions")[0][0],
