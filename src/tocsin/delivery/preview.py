@@ -18,7 +18,7 @@ from tocsin.domain.secrets import redaction
 from tocsin.domain.secrets.credential_names import is_credential_name
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.secrets.redaction import mask_parameters, mask_sensitive
-from tocsin.domain.targets.http import HttpTarget
+from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.services.jobs.trial_calls import RedactedRequest
 
 MASK: Final = "••••••"
@@ -50,7 +50,10 @@ def preview_request(
         return None
     compiled = CompiledTarget(target)
     values: Mapping[str, str] = _MaskedValues(placeholder_values(job, execution, number))
-    kind, body = compiled.execution_body(execution, values)
+    try:
+        kind, body = compiled.execution_body(execution, values)
+    except CannotRender as error:
+        kind, body = BodyKind.JSON, f"({error})".encode()
     headers = [
         *compiled.headers(values, kind),
         *_standard_header_pairs(execution, number, at, sampled),

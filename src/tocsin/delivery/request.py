@@ -11,9 +11,9 @@ import orjson
 from tocsin.delivery.http import RequestHead
 from tocsin.delivery.secret_insertion import Credentials
 from tocsin.delivery.traceparent import traceparent
-from tocsin.domain.calls.placeholder_values import format_fire_time
+from tocsin.domain.calls.placeholder_values import CannotRender, format_fire_time
 from tocsin.domain.calls.placeholders import PARAM, SECRET, JsonTemplate, Template
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, unread_body_size
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.jobs.sizes import decoded_size
@@ -130,6 +130,8 @@ class CompiledTarget:
         """Return an execution's body and its kind. A manual run's input replaces the job's body."""
         if execution.input is None:
             return self.target.body_kind, self.body(values)
+        if unread_body_size(execution.input):
+            raise CannotRender("the trigger's body is lost or damaged; trigger the job again")
         return _JSON, execution.input.encode()
 
     def headers(self, values: Mapping[str, str], kind: BodyKind) -> list[tuple[str, str]]:

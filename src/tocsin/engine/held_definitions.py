@@ -1,4 +1,4 @@
-"""The memory and the time that the large definitions of a node's claims take."""
+"""The memory and the time that the large definitions and bodies of a node's claims take."""
 
 from collections import Counter, defaultdict
 from typing import NamedTuple
@@ -37,11 +37,12 @@ class HeldDefinitions:
         """Count the large definitions that a claim has decoded, also for skipped or queued runs."""
         if not claimed.large_definitions:
             return
-        by_job = defaultdict(list)
+        holders = defaultdict(list)
         for claim in claimed.claims:
-            by_job[claim.job.id].append(claim.execution.id)
-        for job_id, (namespace, size) in claimed.large_definitions.items():
-            self._copies.append(_Copy(namespace, size, now, by_job[job_id]))
+            holders[claim.job.id].append(claim.execution.id)
+            holders[claim.execution.id].append(claim.execution.id)
+        for key, (namespace, size) in claimed.large_definitions.items():
+            self._copies.append(_Copy(namespace, size, now, holders[key]))
             if size >= SLOW_SIZE:
                 # After the others' rests, so that all namespaces share the rate.
                 start = max([now, *self._rests.values()])

@@ -185,7 +185,10 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
     original_fire_time: Millis | None = None
     """The fire time of the period that a manual retry, or a trigger for a past time, runs."""
     input: str | None = None
-    """The JSON sent with a trigger, which replaces the target's body. Decoded, it can take 5 MB."""
+    """The JSON sent with a trigger, which replaces the target's body. Decoded, it can take 5 MB.
+
+    A long one is read only for a claim or a single execution; otherwise see ``unread_body_size``.
+    """
     context: RunContext | None = None
     skipped_until: Millis | None = None
     """The last fire time of a skipped range, if it covers more than one."""
@@ -297,6 +300,16 @@ def execution_id(job_id: str, fire_time: Millis, salt: str = "") -> str:
     """
     digest = blake2b(f"{job_id}{salt}".encode(), digest_size=10).hexdigest()
     return f"{_id_prefix(fire_time)}{digest[:3]}-{_VARIANT[digest[3]]}{digest[4:7]}-{digest[7:19]}"
+
+
+def unread_body(size: int) -> str:
+    """Return the ``input`` that stands for a body of so many bytes. No JSON begins like it."""
+    return f"@{size}"
+
+
+def unread_body_size(text: str | None) -> int:
+    """Return the size of the body that an ``input`` stands for; 0 if it is the body itself."""
+    return int(text[1:]) if text and text[0] == "@" and text[1:].isdecimal() else 0
 
 
 def fire_time_from_id(execution_id: str) -> Millis:

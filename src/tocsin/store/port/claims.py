@@ -136,7 +136,7 @@ class ClaimResult:
     Queued executions and the queues of pools are excluded, as a scope has no bound for them.
     """
     large_definitions: Mapping[str, tuple[str, int]] = field(default_factory=dict)
-    """The namespace and bytes of each definition that was decoded for this result, by job id."""
+    """The namespace and bytes of each definition or long body that was read, by job or run id."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

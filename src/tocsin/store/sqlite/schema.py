@@ -42,7 +42,6 @@ def migrate(path: str, report: FindingReporter = lambda _: None) -> bool:
             raw_connection(conn).execute("DROP TABLE IF EXISTS replica")
             if migrations.current_revision(conn) is None:
                 create_tables(conn)
-                migrations.stamp_head(conn)
                 return True
             return migrations.upgrade(conn, path)
 
@@ -71,6 +70,7 @@ def create_tables(conn: Connection) -> None:
     """Create all tables without Alembic, which would stay in memory."""
     for statement in _schema_ddl_statements():
         raw_connection(conn).execute(statement)
+    migrations.stamp_head(conn)
 
 
 @cache

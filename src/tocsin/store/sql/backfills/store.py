@@ -40,6 +40,7 @@ from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.since_windows import begin_windows
 from tocsin.store.sql.executions.store import WITHOUT_BODIES
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
+from tocsin.store.sql.executions.trigger_bodies import store_bodies
 from tocsin.store.sql.executions.unfinished import READ_JOB, write_cancellations
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -164,7 +165,7 @@ class SqlBackfills(StoreBase, BackfillStore):
             after, runs = advance(read_periods_in(tx, now), before, around)
         write_backfills(conn, [after])
         if runs:
-            self._statements.insert_executions(conn, runs)
+            self._statements.insert_executions(conn, store_bodies(conn, runs))
             record_outcomes(tx, [run for run in runs if not run.live])
             note_changed_runs(tx, [run for run in runs if run.live], now)
         return runs

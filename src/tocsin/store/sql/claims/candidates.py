@@ -121,15 +121,19 @@ def order_large_jobs(
 
 
 def omit_jobs(work: DueWork, budget: DefinitionBudget) -> DueWork:
-    """Leave out the work of the jobs that were passed over. Those with room come next."""
+    """Leave out the jobs and runs that were passed over. Those with room come next."""
     left = budget.passed_over
-    next_jobs = left - budget.without_room
-    times = [timer[2] for _, timer in work.timers if timer[0] in next_jobs]
-    times += [row[_AVAILABLE_AT] or row[_DUE] for row in work.executions if row[1] in next_jobs]
+    next_up = left - budget.without_room
+    times = [timer[2] for _, timer in work.timers if timer[0] in next_up]
+    times += [
+        row[_AVAILABLE_AT] or row[_DUE]
+        for row in work.executions
+        if not next_up.isdisjoint(row[:2])
+    ]
     return DueWork(
         timers=[(exact, timer) for exact, timer in work.timers if timer[0] not in left],
-        executions=[row for row in work.executions if row[1] not in left],
-        more=work.more or bool(next_jobs),
+        executions=[row for row in work.executions if left.isdisjoint(row[:2])],
+        more=work.more or bool(next_up),
         unread_from=work.unread_from + times,
     )
 

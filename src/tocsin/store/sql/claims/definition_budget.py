@@ -1,17 +1,20 @@
-"""Limits on the definitions that a claim decodes because they are too large for the cache."""
+"""Limits on what a claim reads: definitions too large for the cache, and triggers' long bodies."""
 
 from collections import Counter
 from collections.abc import Iterable
 
 from sqlalchemy import Connection
 
+from tocsin.domain.executions.model import unread_body_size
 from tocsin.domain.jobs.model import Job
-from tocsin.store.port import ClaimRequest
+from tocsin.store.port import Claim, ClaimRequest
+from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.jobs.cache import JobCache, row_size
 
 MAX_DECODED = 2 << 20
-"""No further definition is decoded after so many bytes. The largest has 5 MB."""
+"""No further definition or body is read after so many bytes of each. The largest has 5 MB."""
 
 MAX_HELD = 128 << 20
 MAX_HELD_PER_NAMESPACE = 32 << 20
@@ -24,9 +27,12 @@ RESERVE = 32 << 20
 SMALL_SHARE = 1 << 20
 """The reserve is for namespaces that hold less than this, so that four cannot keep out all."""
 
+_INPUT = EXECUTION_COLUMNS.index("input")
+_NAMESPACE = EXECUTION_COLUMNS.index("namespace")
+
 
 class DefinitionBudget:
-    """Decodes large definitions for one claim transaction, and notes those that it leaves."""
+    """Reads large definitions and bodies for one claim, and notes those that it leaves."""
 
     def __init__(
         self, conn: Connection, statements: Statements, cache: JobCache, request: ClaimRequest
@@ -36,10 +42,12 @@ class DefinitionBudget:
         self._cache = cache
         self._held = Counter(request.held_bytes)
         self._resting = request.resting
+        self._bodies: dict[str, tuple[str, int]] = {}
+        self._body_bytes = 0
         self.sizes: dict[str, tuple[str, int]] = {}
-        """The namespace and size of each definition that was loaded, by job id."""
+        """The namespace and size of each definition and body that was read, by job or run id."""
         self.passed_over: set[str] = set()
-        """The jobs that were not loaded."""
+        """The jobs that were not loaded, and the runs whose bodies were not reserved."""
         self.without_room: set[str] = set()
         """Those of them that must wait until the node holds less."""
 
@@ -48,12 +56,7 @@ class DefinitionBudget:
         found: dict[str, Job] = {}
         decoded = 0
         for job_id, namespace in large:
-            if not self._has_room(namespace):
-                self.without_room.add(job_id)
-                self.passed_over.add(job_id)
-            elif decoded >= MAX_DECODED:
-                self.passed_over.add(job_id)
-            else:
+            if self._admit(job_id, namespace, decoded):
                 for row in self._statements.load_jobs(self._conn, [job_id]):
                     size = row_size(row) + PLACEHOLDER_SIZE * row[7].count("{{")
                     self.sizes[job_id] = namespace, size
@@ -61,6 +64,34 @@ class DefinitionBudget:
                     self._held[namespace] += size
                     found |= self._cache.decode_rows([row])
         return found
+
+    def reserve_body(self, execution: Row) -> bool:
+        """Make room for the body of an execution's row; return ``False`` if the run must wait."""
+        size, namespace = unread_body_size(execution[_INPUT]), execution[_NAMESPACE]
+        if not size:
+            return True
+        if not self._admit(execution[0], namespace, self._body_bytes):
+            return False
+        self._bodies[execution[0]] = namespace, size
+        self._body_bytes += size
+        self._held[namespace] += size
+        return True
+
+    def read_bodies(self, claims: list[Claim]) -> list[Claim]:
+        """Give claims the bodies that were reserved for them."""
+        if not self._bodies:
+            return claims
+        ids = {claim.execution.id for claim in claims}
+        self.sizes |= {run_id: size for run_id, size in self._bodies.items() if run_id in ids}
+        return read_bodies(self._conn, claims)
+
+    def _admit(self, key: str, namespace: str, already_read: int) -> bool:
+        if not self._has_room(namespace):
+            self.without_room.add(key)
+        elif already_read < MAX_DECODED:
+            return True
+        self.passed_over.add(key)
+        return False
 
     def _has_room(self, namespace: str) -> bool:
         own = self._held[namespace]

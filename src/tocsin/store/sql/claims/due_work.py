@@ -141,7 +141,7 @@ class ClaimTransaction:
         if (retry_at := now + 1 if self._children and self._more else self._retry_at) is not None:
             due = due._replace(exact=min(retry_at, due.exact or retry_at))
         return ClaimResult(
-            claims=claims,
+            claims=self._budget.read_bodies(claims),
             closed=self._closed,
             completed=self._completed,
             more=self._more,
@@ -224,13 +224,17 @@ class ClaimTransaction:
         return order_candidates(candidates, request, self._jobs)
 
     def _load_jobs(self, work: DueWork) -> DueWork:
-        """Load the jobs of due work; return it without that of large jobs which must wait."""
+        """Load the jobs of due work; return it without the large jobs and bodies that must wait."""
         request, budget, conn = self._request, self._budget, self._conn
         versions = {timer[0]: timer[4] for _, timer in work.timers}
         versions.update({row[1]: row[EXECUTION_WIDTH] for row in work.executions})
         self._jobs, large = self._cache.load_small(conn, self._statements, list(versions.items()))
         if large:
             self._jobs |= budget.load(order_large_jobs(large, work, request))
+        for row in work.executions:
+            # A run in a pool needs its body only when the pool admits it.
+            if (job := self._jobs.get(row[1])) is not None and job.spec.pool is None:
+                budget.reserve_body(row)
         if not budget.passed_over:
             return work
         full = budget.without_room
@@ -238,7 +242,7 @@ class ClaimTransaction:
             postpone_unprocessable_work(
                 conn,
                 [timer[0] for _, timer in work.timers if timer[0] in full],
-                [row[0] for row in work.executions if row[1] in full],
+                [row[0] for row in work.executions if not full.isdisjoint(row[:2])],
                 request.ahead_until + 5 * ROOM_RETRY_DELAY,
             )
         rest = omit_jobs(work, budget)

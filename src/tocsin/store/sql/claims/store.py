@@ -36,6 +36,7 @@ from tocsin.store.sql.common.statements import WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.tables import CLAIMED, executions
+from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.executions.unfinished import write_attempts
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.pools.pause_and_retry_after import hold_pools
@@ -74,11 +75,12 @@ class SqlClaims(StoreBase, ClaimStore):
         parts = [None] if ids is None else id_chunks(ids)
         rows = [row for part in parts for row in load_claimed_rows(conn, incarnation, ids=part)]
         by_id = load_jobs_for_rows(conn, self._statements, self._cache, rows)
-        return [
+        claims = [
             Claim(execution=execution, job=by_id[execution.job_id])
             for execution in map(try_decode_execution, rows)
             if execution is not None and execution.job_id in by_id
         ]
+        return read_bodies(conn, claims)
 
     @override
     @read_transaction

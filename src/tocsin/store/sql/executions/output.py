@@ -18,7 +18,8 @@ CHUNK_CHARACTERS = 8_192
 """Text is split into rows of this length. A shorter last row is extended by the next append."""
 
 _c = output_chunks.c
-_OF = _c.execution_id == bindparam("of")
+# Negative offsets hold the trigger's body.
+_OF = (_c.execution_id == bindparam("of")) & (_c.start_offset >= 0)
 _CHUNKS = select(_c.start_offset, _c.attempt, _c.data).where(_OF)
 _LAST = _CHUNKS.order_by(_c.start_offset.desc()).limit(1)
 _TRIM = delete(output_chunks).where(

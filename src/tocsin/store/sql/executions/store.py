@@ -43,6 +43,7 @@ from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import lock_waiting_executions
 from tocsin.store.sql.executions.listing import list_executions
 from tocsin.store.sql.executions.tables import LIVE, executions
+from tocsin.store.sql.executions.trigger_bodies import read_body, store_bodies
 from tocsin.store.sql.executions.unfinished import (
     READ_JOB,
     count_for_admission,
@@ -77,11 +78,11 @@ _LOCK_JOB = select(*READ_JOB).where(jobs.c.id == bindparam("job_id")).with_for_u
 
 
 def find_execution(conn: Connection, execution_id: str) -> Execution | None:
-    """Return an execution with its attempts."""
+    """Return an execution with its attempts and its body."""
     if not is_id(execution_id):
         return None
     row = conn.execute(_BY_ID, {"key": execution_id}).first()
-    return None if row is None else execution_from_row(row)
+    return None if row is None else read_body(conn, execution_from_row(row))
 
 
 def _find_later_trigger(conn: Connection, execution: Execution) -> Millis | None:
@@ -201,7 +202,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
                 reason=admission.reason,
                 queued=queued,
             )
-        self._statements.insert_executions(conn, [stored])
+        self._statements.insert_executions(conn, store_bodies(conn, [stored]))
         if stored.state.final:
             record_outcomes(tx, [stored])
         elif place and job.spec.pool and not stored.queued and stored.due <= now:

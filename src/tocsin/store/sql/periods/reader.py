@@ -29,6 +29,7 @@ from tocsin.store.sql.dependencies.parent_links import ParentLinks, list_child_i
 from tocsin.store.sql.dependencies.parent_results import MonitorResults, has_stored_result
 from tocsin.store.sql.dependencies.start_marks import StartMark, has_any_mark, list_marks
 from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.executions.trigger_bodies import read_body
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.maintenance.retention import moving_until
 from tocsin.store.sql.monitors.store import load_outages
@@ -133,7 +134,8 @@ class SqlPeriodReader(PeriodReader):
     @override
     def load_execution(self, execution_id: str) -> Execution | None:
         row = self._conn.execute(_BY_ID, {"key": execution_id}).first()
-        return None if row is None else try_decode_execution(row)
+        run = None if row is None else try_decode_execution(row)
+        return run and read_body(self._conn, run)
 
     @override
     def first_unplanned(self, job: Job) -> Millis | None:

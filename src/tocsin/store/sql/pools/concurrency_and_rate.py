@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, or_, select, update
 
 from tocsin.domain.executions.after_attempt import cancellation_reason
-from tocsin.domain.executions.model import Execution, State, close_execution
+from tocsin.domain.executions.model import Execution, State, close_execution, unread_body_size
 from tocsin.domain.instant import Millis
 from tocsin.domain.pools.model import PoolLoad
 from tocsin.store.port import Claim, ClaimRequest
@@ -155,9 +155,11 @@ class PoolAdmission:
         """Claim the locked, pending executions whose pools have a slot and no queue.
 
         Returns the others, which must join the queues. If ``limit`` is scarce, all must, so that
-        the pools share it.
+        the pools share it. Likewise if one has a long body, which the budget has to admit.
         """
-        if not 0 < 2 * len(arrivals) <= limit:
+        if not 0 < 2 * len(arrivals) <= limit or any(
+            unread_body_size(arrival.execution.input) for arrival in arrivals
+        ):
             return list(arrivals)
         now, by_pool = self._request.now, defaultdict(list)
         for arrival in sorted(
@@ -333,10 +335,11 @@ class PoolAdmission:
         cancelled: list[Execution] = []
         released: list[str] = []
         for waiter in waiters:
-            if waiter.execution_id not in by_id or waiter.job_id not in versions:
+            row = by_id.get(waiter.execution_id)
+            if row is None or waiter.job_id not in versions or not self._budget.reserve_body(row):
                 self._schedule_next_claim(now + LOCKED_RETRY)
                 continue
-            execution = try_decode_execution(by_id[waiter.execution_id])
+            execution = try_decode_execution(row)
             job, key = definitions.get(waiter.job_id), pools[waiter.execution_id]
             if execution is None or job is None or job.spec.pool != key[1]:
                 released.append(waiter.execution_id)
