@@ -2,7 +2,6 @@
 
 import base64
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
 from typing import assert_never
 
 from msgspec.structs import astuple
@@ -12,6 +11,7 @@ from tocsin.domain.calls.placeholders import SECRET, Template
 from tocsin.domain.secrets.references import SIGNING_FIELD
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, HttpTarget, TargetAuth
+from tocsin.pacing import give_way
 from tocsin.services.secrets.cache import Vault
 
 _HEADER = "target.headers."
@@ -72,11 +72,7 @@ class Credentials:
             *(value for name, value in values.items() if name.startswith(SECRET)),
             *(value.partition(" ")[2] for _, value in headers),
         )
-        return _cached_mask(hidden)
-
-
-_cached_mask = lru_cache(1_024)(Mask)
-"""A cache of masks, because many jobs use the same secrets."""
+        return Mask(hidden, give_way)
 
 
 def _render_authorization_header(auth: TargetAuth, values: Mapping[str, str]) -> str:

@@ -38,6 +38,7 @@ from tocsin.domain.executions.model import (
     Timings,
 )
 from tocsin.domain.jobs.model import DeliveryMode
+from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, BodyKind, HttpTarget
 from tocsin.engine.caller_port import CallResult, NotStarted
 from tocsin.services.secrets.cache import Vault
@@ -441,6 +442,23 @@ async def test_the_202_of_deferred_work_is_not_searched_but_another_response_is(
     async with delivering([ANSWER, response(b"queued", 202), response(b"queued")]) as lab:
         kinds = [(await lab.long(lab.claim(**target))).attempt.error_kind for _ in range(2)]
     assert kinds == [None, ErrorKind.KEYWORD]
+
+
+async def test_a_long_secret_is_masked_in_a_thread(monkeypatch):
+    secret, mask, threads = "abcdefgh" * 600, Mask.__call__, []
+
+    def note(*args, **options):
+        threads.append(threading.current_thread())
+        return mask(*args, **options)
+
+    monkeypatch.setattr(Mask, "__call__", note)
+    async with delivering() as lab:
+        await lab.secrets.set("default", "KEY", {"value": secret})
+        claim = lab.claim(auth=BearerAuth(token="{{ secret.KEY }}"))
+        assert lab.deliver.begin(claim, unexpected) is None
+        result = await lab.long(claim)
+    assert result.attempt.response == ResponseExcerpt(excerpt="[secret]", truncated=True)
+    assert [thread is threading.current_thread() for thread in threads] == [False]
 
 
 async def test_a_large_response_is_searched_for_many_keywords_in_a_thread(monkeypatch):

@@ -15,6 +15,8 @@ from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.caller_port import Caller, CallResult, NotStarted
 from tocsin.engine.clock import Clock
+from tocsin.pacing import give_way
+from tocsin.services.executions.masking import mask_json
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim
 
@@ -70,14 +72,17 @@ class ExecutorRouter:
             outcome = await self._executors[kind].execute(claim, secrets)
         except CannotRender as error:
             outcome = Outcome(error_kind=ErrorKind.PROTOCOL, error=str(error), started=False)
-        mask = Mask(secrets.values())
+        duration_ms = round((self._clock.monotonic() - start) * 1_000, 3)
+        error_text, details = await mask_json(
+            Mask(secrets.values(), give_way), [outcome.error, outcome.details], claim.job.namespace
+        )
         attempt = Attempt(
             number=len(claim.execution.attempts) + 1,
             started_at=started_at,
-            duration_ms=round((self._clock.monotonic() - start) * 1_000, 3),
+            duration_ms=duration_ms,
             error_kind=outcome.error_kind,
-            error=mask.mask_json(outcome.error),
-            details=mask.mask_json(outcome.details),
+            error=error_text,
+            details=details,
             http_status=outcome.http_status,
             response=outcome.response,
             node=self._node_name,

@@ -1,7 +1,8 @@
 """Masking the values of secrets in text."""
 
 import re
-from collections.abc import Collection, Iterable, Iterator
+import threading
+from collections.abc import Callable, Collection, Iterable, Iterator
 from string import hexdigits
 from typing import Any
 
@@ -18,63 +19,113 @@ _MIN_PART = 7
 _SWALLOWED = range(1, 5)
 """How many characters of a secret can belong to a code, as in ``%2541``."""
 
-_MAX_COMPARED = 100
-"""Forms up to which it pays to compare each with the others."""
+_SLOW_SIZE = 4_096
+"""Characters of secrets whose forms take up to 15 ms to derive."""
+
+_SLOW_SEARCH = 32_768
+"""Likewise, secrets times characters of text, if each character is a match."""
+
+_MAX_CACHED = 16 << 20
+"""The characters of the forms that are kept, because many runs use the same secrets."""
+
+_ENTRY_SIZE = 2_048
+"""What the objects of one secret add to that."""
+
+
+class _Forms:
+    """The spellings of one secret."""
+
+    def __init__(self, value: str, pause: Callable[[], None]) -> None:
+        self.exact = encoded_forms(value) - {""}
+        self.shortest, self.longest = min(map(len, self.exact)), max(map(len, self.exact))
+        self.starts = {form[:_MIN_PREFIX] for form in self.exact if len(form) > _MIN_PREFIX}
+        self.folded: set[str] = set()
+        for form in self.exact:
+            pause()
+            self.folded.add(_fold(form))
+        self.in_urls = set(_list_decoded_forms(value))
+        # A stray percent sign can form a code with the first digits of a value.
+        self.tails = {
+            form[size:]
+            for form in self.in_urls
+            for size in _SWALLOWED
+            if size < len(form) and not form[:size].strip(hexdigits)
+        }
+        self.size = _ENTRY_SIZE + sum(
+            len(form) for forms in (self.exact, self.folded, self.tails) for form in forms
+        )
+
+
+class _FormCache:
+    """Keeps the forms that were derived last."""
+
+    def __init__(self) -> None:
+        self._forms: dict[str, _Forms] = {}
+        self._size = 0
+        self._lock = threading.Lock()
+
+    def get(self, value: str, pause: Callable[[], None]) -> _Forms:
+        if (forms := self._forms.get(value)) is not None:
+            return forms
+        forms = _Forms(value, pause)
+        with self._lock:
+            if self._forms.setdefault(value, forms) is forms:
+                self._size += forms.size
+            while self._size > _MAX_CACHED:
+                self._size -= self._forms.pop(next(iter(self._forms))).size
+        return forms
+
+
+_cache = _FormCache()
 
 
 class Mask:
     """Masks secrets in text, including their common encodings."""
 
-    def __init__(self, values: Collection[str]) -> None:
+    def __init__(self, values: Collection[str], pause: Callable[[], None] = lambda: None) -> None:
+        """Creating a mask is cheap. Using it calls ``pause`` between the steps of its work."""
         self.values = values
-        forms = {form for value in set(values) for form in encoded_forms(value) if form}
-        self._forms = sorted(forms, key=len, reverse=True)
-        self._shortest = len(self._forms[-1]) if forms else 0
-        self._folded = sorted(set(map(_fold, forms)), key=len)
-        self._low = self._folded
-        if len(self._folded) <= _MAX_COMPARED:
-            # The quick check can skip forms that contain a shorter form.
-            self._low = []
-            for form in self._folded:
-                if not any(one in form for one in self._low):
-                    self._low.append(form)
-        self._starts = {form[:_MIN_PREFIX] for form in forms if len(form) > _MIN_PREFIX}
-        self._longest = max(map(len, forms), default=0)
-        self._in_urls = {form for value in values if value for form in _list_decoded_forms(value)}
-        # A stray percent sign can form a code with the first digits of a value.
-        self._tails = {
-            form[size:]
-            for form in self._in_urls
-            for size in _SWALLOWED
-            if size < len(form) and not form[:size].strip(hexdigits)
-        }
-        self._has_spaces = any(" " in value for value in values)
+        self._secrets = set(values) - {""}
+        self._size = sum(map(len, self._secrets))
+        self._has_spaces = any(" " in value for value in self._secrets)
+        self._pause = pause
 
-    def _find_secrets(self, text: str) -> Iterator[tuple[int, int]]:
+    def is_slow(self, length: int) -> bool:
+        """Whether masking so many characters could hold up the node. That needs a thread."""
+        return self._size > _SLOW_SIZE or len(self._secrets) * length > _SLOW_SEARCH
+
+    def _list_forms(self) -> list[_Forms]:
+        return [_cache.get(value, self._pause) for value in self._secrets]
+
+    def _find_secrets(self, secrets: list[_Forms], text: str) -> Iterator[tuple[int, int]]:
         """Yield the start and end of each secret, in no order."""
         folded = _fold(text)
-        for form in self._low:
-            if form in folded:
-                yield from _find_all(self._folded, folded)
-                break
+        for secret in secrets:
+            self._pause()
+            yield from _find_all(secret.folded, folded)
         # Any other spelling in a URL has a byte of the value encoded, or a plus for its space.
-        if "%" in folded or (self._has_spaces and "+" in folded):
-            decoded = _decode_url(folded)
-            whole, tails = (list(_find_all(one, decoded)) for one in (self._in_urls, self._tails))
-            starts = _list_starts(folded) if whole or tails else ()
+        if "%" not in folded and not (self._has_spaces and "+" in folded):
+            return
+        decoded, starts = _decode_url(folded), list[int]()
+        for secret in secrets:
+            self._pause()
+            whole, tails = (list(_find_all(one, decoded)) for one in (secret.in_urls, secret.tails))
+            if (whole or tails) and not starts:
+                starts = _list_starts(folded)
             yield from ((starts[first], starts[last]) for first, last in whole)
             for first, last in tails:
                 before, end = starts[max(0, first - 1)], starts[last]
                 for start in (starts[first] - size for size in _SWALLOWED):
-                    if start > before and _decode_url(folded[start:end]) in self._in_urls:
+                    if start > before and _decode_url(folded[start:end]) in secret.in_urls:
                         yield start, end
 
     def __call__(self, text: str, *, truncated: bool = False) -> str:
         """Mask the secrets, including a partial one at the end of ``truncated`` text."""
-        if not self._forms:
+        if not text or not self._secrets:
             return text
-        masked = text
-        if len(text) >= self._shortest and (spans := sorted(self._find_secrets(text))):
+        masked, secrets = text, self._list_forms()
+        is_long_enough = any(len(text) >= secret.shortest for secret in secrets)
+        if is_long_enough and (spans := sorted(self._find_secrets(secrets, text))):
             parts: list[str] = []
             copied = 0
             for start, stop in spans:
@@ -83,8 +134,8 @@ class Mask:
                 copied = max(copied, stop)
             masked = "".join(parts) + text[copied:]
         if truncated:
-            end = masked[-self._longest :]
-            if not any(start in end for start in self._starts):
+            ends = ((secret.starts, masked[-secret.longest :]) for secret in secrets)
+            if not any(start in end for starts, end in ends for start in starts):
                 return masked
             if (size := self.partial_secret_length(masked)) >= _MIN_PREFIX:
                 return masked[:-size] + MASK
@@ -101,9 +152,10 @@ class Mask:
     def partial_secret_length(self, text: str) -> int:
         """Return how many characters at the end of ``text`` could be the start of a secret."""
         longest = 0
-        for form in self._forms:
+        for form in (form for secret in self._list_forms() for form in secret.exact):
             at = text.find(form[0], max(0, len(text) - len(form) + 1))
             while at >= 0 and not form.startswith(text[at:]):
+                self._pause()
                 at = text.find(form[0], at + 1)
             if at >= 0:
                 longest = max(longest, len(text) - at)
@@ -149,6 +201,8 @@ def _list_starts(folded: str) -> list[int]:
 def _find_all(forms: Iterable[str], text: str) -> Iterator[tuple[int, int]]:
     """Search without a regular expression, which would take seconds to compile for long secrets."""
     for form in forms:
+        if form not in text:  # Faster than ``find``, and the usual case.
+            continue
         end = 0
         while (start := text.find(form, end)) >= 0:
             end = start + len(form)

@@ -5,6 +5,7 @@ import hashlib
 import json
 from collections.abc import Collection, Sequence
 from contextlib import suppress
+from functools import cache, partial
 from typing import Any
 
 from msgspec.structs import replace
@@ -12,6 +13,7 @@ from msgspec.structs import replace
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
 from tocsin.domain.executions.output import NewOutput, OutputShare
 from tocsin.domain.secrets.value_masking import Mask
+from tocsin.pacing import give_way, run_aside
 from tocsin.services.secrets.master_key_encryption import KEY_BYTES, Cipher, DecryptionError
 
 
@@ -34,6 +36,13 @@ def decrypt_tokens(encrypted: str, report_secret: str) -> list[str]:
     return list(json.loads(report_cipher(report_secret).decrypt(encrypted, "tokens")))
 
 
+async def mask_json(mask: Mask, value: Any, namespace: str) -> Any:
+    """Mask the strings of a JSON value, in a thread if that is slow."""
+    if mask.is_slow(len(str(value))):
+        return await run_aside(namespace, partial(mask.mask_json, value))
+    return mask.mask_json(value)
+
+
 class ReportMasker:
     """Masks secrets in the output and the result of one attempt.
 
@@ -41,10 +50,16 @@ class ReportMasker:
     """
 
     def __init__(self, secrets: Sequence[str], token: str | None, cipher: Cipher | None) -> None:
-        self._secrets = Mask(secrets)
+        self._mask = Mask(secrets if token is None else [*secrets, token], give_way)
+        # Results are kept, so that a thread can compute them ahead of the transaction.
+        self._mask_output = cache(self._mask)
         # The random token holds nothing back, or output would appear at random times.
-        self._mask = self._secrets if token is None else Mask([*secrets, token])
+        self._count_withheld = cache(Mask(secrets, give_way).partial_secret_length)
         self._cipher = cipher
+
+    def is_slow(self, size: int) -> bool:
+        """Whether masking so many bytes needs a thread."""
+        return self._mask.is_slow(size)
 
     def append(self, run: DeferredRun, data: bytes, offset: int | None) -> DeferredRun:
         """Mask a chunk and append it to a run's output, skipping bytes received before."""
@@ -57,8 +72,8 @@ class ReportMasker:
         if skipped:
             run = self.flush(run)
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
-        text = self._mask(decoder.decode(self._decrypt_held_output(run) + data))
-        ready = len(text) - self._secrets.partial_secret_length(text)
+        text = self._mask_output(decoder.decode(self._decrypt_held_output(run) + data))
+        ready = len(text) - self._count_withheld(text)
         run = update_attempt(
             run,
             output_offset=expected + skipped + len(data),
@@ -72,7 +87,7 @@ class ReportMasker:
 
     def append_lines(self, run: DeferredRun, lines: bytes, share: OutputShare) -> DeferredRun:
         """Mask whole lines of one of several runners, and append them to a run's output."""
-        text = self._mask(lines.decode(errors="replace"))
+        text = self._mask_output(lines.decode(errors="replace"))
         new = (NewOutput(text=text, share=share),) if text else ()
         return replace(run, output=(*run.output, *new))
 
@@ -80,22 +95,15 @@ class ReportMasker:
         """Append the output that was withheld because it might have been the start of a secret."""
         if not run.attempt.held_output:
             return run
-        text = self._mask(self._decrypt_held_output(run).decode(errors="replace"), truncated=True)
+        held = self._decrypt_held_output(run).decode(errors="replace")
+        text = self._mask_output(held, truncated=True)
         run = update_attempt(run, held_output="")
         return replace(run, output=(*run.output, NewOutput(text=text)))
 
-    def mask_result(self, result: WorkerResult) -> WorkerResult:
+    async def mask_result(self, result: WorkerResult, namespace: str) -> WorkerResult:
         """Mask the error and the details of a result."""
-        return replace(
-            result,
-            error=self._mask.mask_json(result.error),
-            details=self.mask_details(result.details),
-        )
-
-    def mask_details(self, details: dict[str, Any] | None) -> dict[str, Any] | None:
-        """Mask the strings in a worker's details."""
-        masked: dict[str, Any] | None = self._mask.mask_json(details)
-        return masked
+        error, details = await mask_json(self._mask, [result.error, result.details], namespace)
+        return replace(result, error=error, details=details)
 
     def _encrypt_held_output(self, run: DeferredRun, data: bytes) -> str:
         if not data or self._cipher is None:  # Without a master key there are no secrets.

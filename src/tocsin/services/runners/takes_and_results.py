@@ -32,7 +32,6 @@ from tocsin.domain.targets.command import CommandTarget
 from tocsin.group_commit import GroupCommit
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.executions.deferred_reports import DeferredService
-from tocsin.services.executions.slow_searches import search_output_ahead
 from tocsin.services.runners.early_takes import EarlyRunRequests
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import DeferredStore, ExecutionStore, RunnerReader
@@ -230,7 +229,6 @@ class CommandRunService:
         """Store output, which counts as a heartbeat; return whether the command should stop."""
         found, _ = await self._get_claimed_run(runner, ref, claim)
         masker = await self._deferred.build_masker(found)
-        await search_output_ahead(found, data, offset, runner.name)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = command_runs.heartbeat(run, runner.name, now)
@@ -240,15 +238,19 @@ class CommandRunService:
             lines = command_runs.prefix_output_lines(run, runner.name, data, offset)
             return masker.append_lines(*lines)
 
-        return command_runs.should_stop(await self._update_run(found, decide), runner.name)
+        run = await self._deferred.update_output(found, decide, masker, len(data))
+        return command_runs.should_stop(run, runner.name)
 
     async def finish(self, runner: Runner, ref: str, claim: str, report: CommandResult) -> None:
         """Store how a command ended. Only the first result counts."""
         found, share = await self._get_claimed_run(runner, ref, claim)
         masker = await self._deferred.build_masker(found)
-        result = masker.mask_result(command_runs.result_from_report(found, share, report))
-        await self._update_run(
-            found, lambda run, now: command_runs.finish(masker.flush(run), runner.name, result, now)
+        reported = command_runs.result_from_report(found, share, report)
+        result = await masker.mask_result(reported, runner.namespace)
+        await self._deferred.update_output(
+            found,
+            lambda run, now: command_runs.finish(masker.flush(run), runner.name, result, now),
+            masker,
         )
 
     async def _fail_before_start(
