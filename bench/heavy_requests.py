@@ -229,6 +229,30 @@ def phases(
             *[_request("while they start", "GET", "/jobs/held")] * 100,
         ]
 
+    def many_attempts() -> Sequence[Request]:
+        target = {"url": f"{url}?bytes=4096", "failure_keywords": ["x"]}
+        retry = {"max_attempts": 100, "initial": "100ms", "factor": 1, "on": ["keyword"]}
+        job = {"schedule": YEARLY, "target": target, "retry": retry}
+        listing = _request("while they fail", "GET", "/executions?limit=1000")
+        return [
+            _request("100 attempts", "PUT", "/jobs/failing", job),
+            *[_request("100 attempts", "POST", "/jobs/failing/trigger")] * int(200 * scale),
+            replace(listing, until=now_ms() + round(10_000 + 30_000 * scale)),
+        ]
+
+    def long_secrets() -> Sequence[Request]:
+        body = [f"{{{{ secret.LONG{number} }}}}" for number in range(3)]
+        job = {"schedule": YEARLY, "target": {"url": f"{url}?bytes=4096", "body": body}}
+        return [
+            *(
+                # Most encodings change these characters.
+                _request("64 kB", "PUT", f"/secrets/LONG{n}", {"value": f"{n}" + "é<'/ " * 10_000})
+                for n in range(3)
+            ),
+            _request("long secrets", "PUT", "/jobs/secretive", job),
+            *[_request("long secrets", "POST", "/jobs/secretive/trigger")] * int(100 * scale),
+        ]
+
     def large_calendars() -> Sequence[Request]:
         days = (date(2027, 1, 1) + timedelta(2 * number) for number in range(4_000))
         calendar = orjson.dumps({"closed": [f"{day} {'x' * 100}" for day in days]})
@@ -281,6 +305,8 @@ def phases(
     yield "many rules", many_rules
     yield "keywords", keywords
     yield "large triggers", large_triggers
+    yield "many attempts", many_attempts
+    yield "long secrets", long_secrets
     yield "deletions", deletions
     yield "every read", lambda: list(_reads(document))
     yield "every body", lambda: list(_full_bodies(document))

@@ -301,7 +301,13 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         description="A larger response is judged by its status code alone. Up to eight times "
         "this size is then read and discarded.",
     )
-    excerpt: Bytes = Field(4_096, ge=0, le=65_536, description="Bytes stored of each response.")
+    excerpt: Bytes = Field(
+        4_096,
+        ge=0,
+        le=65_536,
+        description="Bytes stored of each response. After ten failed attempts, those between a "
+        "run's first and its last nine keep 200 characters.",
+    )
     connect_timeout: Duration = Field(
         10_000,
         ge=10,

@@ -25,7 +25,7 @@ from tocsin.api.http.parameters import (
     read_instant,
     read_window,
 )
-from tocsin.api.http.responses import items_json, json_response, replay_headers
+from tocsin.api.http.responses import json_response, large_page_response, replay_headers
 from tocsin.api.http.warnings import warn
 from tocsin.api.jobs.examples import TRIGGER
 from tocsin.api.jobs.hidden_parents import concealed_response
@@ -37,6 +37,7 @@ from tocsin.api.system.schemas import JobStatsOut
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.domain.periods.warnings import warn_of_uncertain
+from tocsin.pacing import cooperatively
 from tocsin.services.executions.manual_retries import RetriesIn
 from tocsin.services.executions.retry_scheduler import BulkRetryResult
 from tocsin.services.executions.service import RequestedExecution
@@ -82,8 +83,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )
         next_cursor = encode_cursor(page.next, order)
         described = await service.describe(page.items)
-        items = (execution_json(one, described.get(one.id)) for one in page.items)
-        return await concealed_response(context, request, items_json(items, next_cursor))
+        items = [
+            execution_json(run, described.get(run.id)) async for run in cooperatively(page.items)
+        ]
+        hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
+        return await large_page_response(await hidden.conceal(items), next_cursor)
 
     @app.post(
         f"{_JOB}/trigger",

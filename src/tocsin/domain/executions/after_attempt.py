@@ -9,6 +9,7 @@ from tocsin.domain.executions.model import (
     ErrorKind,
     Execution,
     Reason,
+    ResponseExcerpt,
     State,
     TriggerKind,
     close_execution,
@@ -23,6 +24,12 @@ from tocsin.domain.jobs.parameters import lacks_values
 from tocsin.domain.pools.model import requested_hold
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import zone_offsets
+
+WHOLE_RESPONSES = 10
+"""Failed attempts that keep their whole excerpt: the first, and the latest ones."""
+
+SHORT_EXCERPT = 200
+"""The characters that the others keep, so that a run's row stays small."""
 
 # Aliases for speed: see domain/value.py.
 _SUCCEEDED = State.SUCCEEDED
@@ -51,7 +58,7 @@ def settle_attempt(
         return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)
     if spec.delivery is DeliveryMode.AT_MOST_ONCE and not request_written:
         attempt = replace(attempt, sent=False)
-    attempts = (*execution.attempts, attempt)
+    attempts = _shorten_old_responses((*execution.attempts, attempt))
     if attempt.error_kind is ErrorKind.CANCELLED:
         return close_execution(execution, State.CANCELLED, Reason.REQUESTED, now, attempts=attempts)
     counted = count_attempts_used(attempts)
@@ -68,6 +75,20 @@ def settle_attempt(
         return close_execution(execution, State.FAILED, None, now, attempts=attempts)
     delay = spec.retry.delay(counted, execution_id=execution.id, retry_after=retry_after)
     return mark_pending(execution, now + delay, attempts=attempts)
+
+
+def _shorten_old_responses(attempts: tuple[Attempt, ...]) -> tuple[Attempt, ...]:
+    if len(attempts) <= WHOLE_RESPONSES:
+        return attempts
+    latest = 1 - WHOLE_RESPONSES
+    return attempts[0], *map(_shorten_response, attempts[1:latest]), *attempts[latest:]
+
+
+def _shorten_response(attempt: Attempt) -> Attempt:
+    if attempt.response is None or len(attempt.response.excerpt) <= SHORT_EXCERPT:
+        return attempt
+    excerpt = attempt.response.excerpt[:SHORT_EXCERPT]
+    return replace(attempt, response=ResponseExcerpt(excerpt=excerpt, truncated=True))
 
 
 def mark_pending(

@@ -21,6 +21,7 @@ from tocsin.store.sql.common.rows import (
     READ_JOB_SQL,
 )
 from tocsin.store.sql.common.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
+from tocsin.store.sql.executions.many_attempts import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, QUEUED, WAITING, executions
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import jobs, timers
@@ -105,7 +106,7 @@ def due_executions_sql(
     """
     order = "DESC" if newest else "ASC"
     return f"""
-        SELECT {_E_COLUMNS}, (SELECT version FROM jobs WHERE id = e.job_id)
+        SELECT {LIGHT_COLUMNS_SQL}, (SELECT version FROM jobs WHERE id = e.job_id)
         FROM executions e
         WHERE {_add_table_alias(WAITING)} AND e.exact = {exact} AND e.available_at <= %s
           {"AND e.available_at >= %s" if namespaces else ""}
@@ -146,7 +147,7 @@ DUE_QUEUED = f"""
         SELECT head.id FROM unnest(%s::uuid[]) AS locked (job_id) CROSS JOIN LATERAL (
             SELECT id FROM executions
             WHERE job_id = locked.job_id AND {QUEUED} ORDER BY job_id, id LIMIT 1) AS head)
-    SELECT {_E_COLUMNS}, j.version
+    SELECT {LIGHT_COLUMNS_SQL}, j.version
     FROM executions e JOIN jobs j ON j.id = e.job_id
     WHERE e.id IN (SELECT id FROM heads) AND {_add_table_alias(QUEUED)} AND e.available_at <= %s
       AND {_NOTHING_RUNS}

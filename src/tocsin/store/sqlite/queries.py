@@ -14,6 +14,7 @@ from tocsin.store.sql.common.rows import (
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
+from tocsin.store.sql.executions.many_attempts import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import timers
@@ -72,7 +73,7 @@ def due_executions_sql(*, lanes: bool, jobs: bool, namespaces: bool, newest: boo
     """
     order = "DESC" if newest else "ASC"
     return f"""
-        SELECT {_E_COLUMNS}, j.version
+        SELECT {LIGHT_COLUMNS_SQL}, j.version
         FROM executions e INDEXED BY executions_waiting
         LEFT JOIN jobs j ON j.id = e.job_id
         WHERE e.{WAITING.replace("queued", "e.queued")} AND e.exact = ? AND e.available_at <= ?
@@ -95,7 +96,7 @@ def due_queued_sql(*, lanes: bool, jobs: bool, namespaces: bool) -> str:
                     WHERE q.{QUEUED.replace("queued", "q.queued")} AND q.job_id > waiting.job_id)
             FROM waiting WHERE waiting.job_id IS NOT NULL
         )
-        SELECT {_E_COLUMNS}, j.version
+        SELECT {LIGHT_COLUMNS_SQL}, j.version
         FROM waiting
         CROSS JOIN executions e ON e.id = (
             SELECT min(q.id) FROM executions q INDEXED BY executions_queued

@@ -18,6 +18,7 @@ from tocsin.domain.executions.model import (
     ErrorKind,
     Execution,
     Reason,
+    ResponseExcerpt,
     State,
     TriggerKind,
 )
@@ -41,6 +42,17 @@ def lost(number: int) -> Attempt:
 
 
 # --- settle -------------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize(("count", "short"), [(10, 0), (11, 1), (100, 90)])
+def test_the_first_and_the_last_nine_responses_stay_whole(count, short):
+    of, response = job(), ResponseExcerpt(excerpt="x" * 4_096, truncated=False)
+    run = claimed(of)
+    for number in range(1, count + 1):
+        failed = failed_attempt(number, response=response)
+        run = settle_attempt(run, failed, of.spec, now=LATER, request_written=True)
+    kept = [(len(each.response.excerpt), each.response.truncated) for each in run.attempts]
+    assert kept == [(4_096, False), *[(200, True)] * short, *[(4_096, False)] * 9]
 
 
 def test_a_successful_call_ends_the_execution() -> None:

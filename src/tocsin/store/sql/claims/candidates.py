@@ -120,8 +120,8 @@ def order_large_jobs(
     return sorted(large.items(), key=lambda job: (job[1] in request.yielding, oldest[job[0]]))
 
 
-def omit_jobs(work: DueWork, budget: DefinitionBudget) -> DueWork:
-    """Leave out the jobs and runs that were passed over. Those with room come next."""
+def omit_passed_over(work: DueWork, budget: DefinitionBudget, rows: list[Row]) -> DueWork:
+    """Reduce work to the loaded jobs and the ``rows`` that were read. What has room comes next."""
     left = budget.passed_over
     next_up = left - budget.without_room
     times = [timer[2] for _, timer in work.timers if timer[0] in next_up]
@@ -132,7 +132,7 @@ def omit_jobs(work: DueWork, budget: DefinitionBudget) -> DueWork:
     ]
     return DueWork(
         timers=[(exact, timer) for exact, timer in work.timers if timer[0] not in left],
-        executions=[row for row in work.executions if left.isdisjoint(row[:2])],
+        executions=rows,
         more=work.more or bool(next_up),
         unread_from=work.unread_from + times,
     )

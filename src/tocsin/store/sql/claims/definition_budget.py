@@ -1,7 +1,8 @@
-"""Limits on what a claim reads: definitions too large for the cache, and triggers' long bodies."""
+"""Limits on what a claim reads: uncached definitions, long bodies and long lists of attempts."""
 
 from collections import Counter
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from operator import itemgetter
 
 from sqlalchemy import Connection
 
@@ -10,11 +11,15 @@ from tocsin.domain.jobs.model import Job
 from tocsin.store.port import Claim, ClaimRequest
 from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.executions.many_attempts import count_unread, read_attempts
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.jobs.cache import JobCache, row_size
 
 MAX_DECODED = 2 << 20
 """No further definition or body is read after so many bytes of each. The largest has 5 MB."""
+
+MAX_ATTEMPTS = 500
+"""No further long list of attempts is read after so many attempts."""
 
 MAX_HELD = 128 << 20
 MAX_HELD_PER_NAMESPACE = 32 << 20
@@ -47,7 +52,7 @@ class DefinitionBudget:
         self.sizes: dict[str, tuple[str, int]] = {}
         """The namespace and size of each definition and body that was read, by job or run id."""
         self.passed_over: set[str] = set()
-        """The jobs that were not loaded, and the runs whose bodies were not reserved."""
+        """The jobs that were not loaded, and the runs whose bodies or attempts were not read."""
         self.without_room: set[str] = set()
         """Those of them that must wait until the node holds less."""
 
@@ -64,6 +69,21 @@ class DefinitionBudget:
                     self._held[namespace] += size
                     found |= self._cache.decode_rows([row])
         return found
+
+    def read_attempts(self, executions: Sequence[Row]) -> list[Row]:
+        """Complete the rows of executions, namespaces in turn; omit those that must wait."""
+        ahead: Counter[str] = Counter()
+        turns = []
+        for row in filter(count_unread, executions):
+            turns.append((ahead[row[_NAMESPACE]], row))
+            ahead[row[_NAMESPACE]] += count_unread(row)
+        total = 0
+        for _, row in sorted(turns, key=itemgetter(0)):
+            if total >= MAX_ATTEMPTS:
+                self.passed_over.add(row[0])
+            total += count_unread(row)
+        rows = [row for row in executions if row[0] not in self.passed_over]
+        return read_attempts(self._conn, rows)
 
     def reserve_body(self, execution: Row) -> bool:
         """Make room for the body of an execution's row; return ``False`` if the run must wait."""

@@ -29,7 +29,7 @@ from tocsin.store.sql.claims.candidates import (
     DueWork,
     find_overdue,
     is_queued,
-    omit_jobs,
+    omit_passed_over,
     order_candidates,
     order_large_jobs,
     read_due_work,
@@ -224,7 +224,7 @@ class ClaimTransaction:
         return order_candidates(candidates, request, self._jobs)
 
     def _load_jobs(self, work: DueWork) -> DueWork:
-        """Load the jobs of due work; return it without the large jobs and bodies that must wait."""
+        """Load the jobs of due work; return it without what must wait for the budget."""
         request, budget, conn = self._request, self._budget, self._conn
         versions = {timer[0]: timer[4] for _, timer in work.timers}
         versions.update({row[1]: row[EXECUTION_WIDTH] for row in work.executions})
@@ -235,8 +235,11 @@ class ClaimTransaction:
             # A run in a pool needs its body only when the pool admits it.
             if (job := self._jobs.get(row[1])) is not None and job.spec.pool is None:
                 budget.reserve_body(row)
+        rows = budget.read_attempts(
+            [row for row in work.executions if budget.passed_over.isdisjoint(row[:2])]
+        )
         if not budget.passed_over:
-            return work
+            return work._replace(executions=rows)
         full = budget.without_room
         if full and work.more:  # They may hide other work.
             postpone_unprocessable_work(
@@ -245,7 +248,7 @@ class ClaimTransaction:
                 [row[0] for row in work.executions if not full.isdisjoint(row[:2])],
                 request.ahead_until + 5 * ROOM_RETRY_DELAY,
             )
-        rest = omit_jobs(work, budget)
+        rest = omit_passed_over(work, budget, rows)
         self._retry_at = request.now + (1 if rest.more else ROOM_RETRY_DELAY)
         return rest
 

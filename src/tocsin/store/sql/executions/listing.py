@@ -6,6 +6,7 @@ the list continues job by job, so that a quiet one costs the same next to any am
 """
 
 from dataclasses import replace
+from itertools import accumulate
 from operator import attrgetter, itemgetter
 from typing import Any, NamedTuple
 from uuid import UUID
@@ -27,6 +28,7 @@ from sqlalchemy import (
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Execution, State
+from tocsin.pacing import giving_way
 from tocsin.store.port import ExecutionQuery, Page
 from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.rows import Row, execution_from_row
@@ -37,6 +39,7 @@ from tocsin.store.sql.common.tag_filters import (
     tag_conditions,
 )
 from tocsin.store.sql.deferred.tables import deferred_attempts
+from tocsin.store.sql.executions.many_attempts import LIGHT_COLUMNS, count_unread, read_attempts
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, success_gaps
 from tocsin.store.sql.jobs.tables import job_tags, jobs
 
@@ -50,6 +53,9 @@ _WAITS_FOR_WORKER = exists().where(
 
 MAX_MERGED_JOBS = 5_000
 """Maximum jobs to read individually; a list of more continues with another scan."""
+
+MAX_ATTEMPTS = 5_000
+"""A page ends early if its long lists of attempts would have more."""
 
 _USED_TAG = (
     select(job_tags.c.tag).where(job_tags.c.tag.in_(bindparam("tags", expanding=True))).limit(1)
@@ -104,8 +110,11 @@ def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
         if end is None or (row[0] <= end if query.ascending else row[0] >= end)
     ]
     rows.sort(key=itemgetter(0), reverse=not query.ascending)
-    page = build_page(rows, query.limit, end, itemgetter(0))
-    return Page(items=[execution_from_row(row) for row in page.items], next=page.next)
+    fitting = sum(total <= MAX_ATTEMPTS for total in accumulate(map(count_unread, rows)))
+    limit = query.limit if fitting == len(rows) else min(query.limit, max(1, fitting))
+    page = build_page(rows, limit, end, itemgetter(0))
+    items = map(execution_from_row, giving_way(read_attempts(conn, page.items)))
+    return Page(items=list(items), next=page.next)
 
 
 def scan_state(conn: Connection, query: ExecutionQuery, state: State | None) -> Scan:
@@ -137,7 +146,7 @@ def _scan_through(
 ) -> Scan:
     """Find the first matches between the cursor and the id ``end``."""
     indexed = select_in_index_order(query, state, query.job_id, through=end)
-    page = indexed.with_only_columns(executions).where(*_other_conditions(query, state))
+    page = indexed.with_only_columns(*LIGHT_COLUMNS).where(*_other_conditions(query, state))
     rows: list[Row] = list(conn.execute(page.limit(query.limit + 1)))
     return Scan(rows, None if len(rows) > query.limit else end)
 
@@ -172,7 +181,7 @@ def _scan_by_job(conn: Connection, query: ExecutionQuery, state: State | None) -
         if len(ids) == size and (head.first < ids[-1]) == descending:
             break
         ids = sorted([*ids, *conn.scalars(of_job, {"of": head.id})], reverse=descending)[:size]
-    matches = select(executions).where(*_other_conditions(query, state))
+    matches = select(*LIGHT_COLUMNS).where(*_other_conditions(query, state))
     rows: list[Row] = [
         row for part in sorted_chunks(ids) for row in conn.execute(matches.where(_row.id.in_(part)))
     ]

@@ -1,6 +1,6 @@
 """Detection of nodes that an upgrade has not reached yet."""
 
-from sqlalchemy import Connection, column, select, table
+from sqlalchemy import Connection, select, text
 
 from tocsin.store.sql.common.rows import node_from_row
 from tocsin.store.sql.nodes.tables import nodes
@@ -9,7 +9,7 @@ FORMAT = 5
 FORMAT_REVISION = "0031"
 """The first revision of the schema that nodes of an older format refuse."""
 
-_REVISION = select(column("version_num")).select_from(table("tocsin_version"))
+_REVISION = text("SELECT version_num FROM tocsin_version")
 
 
 def has_node_before(conn: Connection, data_format: int) -> bool:
