@@ -85,6 +85,8 @@ def test_no_spelling_of_a_secret_is_left(answer):
 @given(answers())
 def test_the_quick_check_of_a_truncated_text_changes_nothing(answer):
     secrets, text = answer
-    careful = Mask(secrets)
-    careful._starts = {""}
-    assert Mask(secrets)(text, truncated=True) == careful(text, truncated=True)
+    mask = Mask(secrets)
+    whole = mask(text)
+    size = mask.partial_secret_length(whole)
+    expected = whole[:-size] + MASK if size >= 4 else whole
+    assert mask(text, truncated=True) == expected

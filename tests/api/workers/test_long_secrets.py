@@ -47,3 +47,10 @@ def test_the_cache_of_forms_is_bounded(monkeypatch):
         assert value_masking.Mask([value])(f"a {value}") == "a [secret]"
     kept = value_masking._cache._forms.values()
     assert sum(len(form) for forms in kept for form in forms.exact) <= 1 << 20
+
+
+def test_a_json_value_derives_forms_once_even_if_the_cache_keeps_none(monkeypatch, threads):
+    monkeypatch.setattr(value_masking, "_MAX_CACHED", 0)
+    mask = value_masking.Mask(["first-uncached", "second-uncached"])
+    assert mask.mask_json([{"a": "first-uncached"}] * 50) == [{"a": "[secret]"}] * 50
+    assert len(threads) == 2

@@ -87,6 +87,28 @@ async def test_a_namespace_that_holds_its_share_waits_and_another_does_not(store
     assert bodies_of((await claim(store)).claims) == own
 
 
+@KINDS
+async def test_a_body_of_a_few_kilobytes_does_not_wait_for_room(store, fields):
+    target = job("job", at(NOW + HOUR), **fields)
+    await add(store, target)
+    run = triggered(target, input=json.dumps("x" * 2_000))
+    await trigger(store, run)
+    assert bodies_of((await claim(store, held_bytes=FULL)).claims) == {run.id: run.input}
+
+
+async def test_the_oldest_run_gets_the_last_room_although_it_is_queued(store):
+    plain = await add_triggers(store, 1)
+    target = job("queueing", at(NOW + HOUR), overlap=Overlap.QUEUE)
+    await add(store, target)
+    first, second = (triggered(target, NOW - ago, input=body(0)) for ago in (9, 8))
+    for run in (first, second):
+        await trigger(store, run)
+    await store.cancel_executions(reason=Reason.REQUESTED, now=NOW, execution_id=first.id)
+    claimed = await claim(store, held_bytes={"default": FULL["default"] - 1})
+    assert list(bodies_of(claimed.claims)) == [second.id]
+    assert bodies_of((await claim(store)).claims) == plain
+
+
 async def test_bodies_without_room_do_not_hide_another_run(store, monkeypatch):
     monkeypatch.setattr("tocsin.store.sql.claims.candidates.EXTRA_CANDIDATES", 1)
     expected = await add_triggers(store, 4)

@@ -17,6 +17,8 @@ from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.sqs import MAX_ATTRIBUTES, STANDARD_ATTRIBUTES, SqsTarget
 from tocsin.engine.caller_port import NotStarted
+from tocsin.pacing import give_way
+from tocsin.services.executions.masking import mask_json
 from tocsin.store.port import Claim
 
 MAX_ERROR = 500
@@ -52,7 +54,8 @@ class SqsExecutor(Executor):
             raise NotStarted from None
         except SqsError as error:
             # Masked here, because a truncated secret would not be recognized later.
-            return replace(error.outcome, error=Mask(secrets.values())(str(error))[:MAX_ERROR])
+            text = await mask_json(Mask(secrets.values(), give_way), str(error), job.namespace)
+            return replace(error.outcome, error=text[:MAX_ERROR])
         if "MessageId" not in response:
             reason = "the response has no MessageId; check that the URL is that of an SQS queue"
             return Outcome(error_kind=ErrorKind.PROTOCOL, error=reason)

@@ -3,6 +3,7 @@
 import re
 import threading
 from collections.abc import Callable, Collection, Iterable, Iterator
+from functools import cache
 from string import hexdigits
 from typing import Any
 
@@ -123,7 +124,10 @@ class Mask:
         """Mask the secrets, including a partial one at the end of ``truncated`` text."""
         if not text or not self._secrets:
             return text
-        masked, secrets = text, self._list_forms()
+        return self._mask(self._list_forms(), text, truncated=truncated)
+
+    def _mask(self, secrets: list[_Forms], text: str, *, truncated: bool = False) -> str:
+        masked = text
         is_long_enough = any(len(text) >= secret.shortest for secret in secrets)
         if is_long_enough and (spans := sorted(self._find_secrets(secrets, text))):
             parts: list[str] = []
@@ -137,22 +141,32 @@ class Mask:
             ends = ((secret.starts, masked[-secret.longest :]) for secret in secrets)
             if not any(start in end for starts, end in ends for start in starts):
                 return masked
-            if (size := self.partial_secret_length(masked)) >= _MIN_PREFIX:
+            if (size := self._partial_length(secrets, masked)) >= _MIN_PREFIX:
                 return masked[:-size] + MASK
         return masked
 
     def mask_json(self, value: Any) -> Any:
         """Mask secrets and replace lone surrogates in the strings of a JSON value."""
-        if isinstance(value, dict):
-            return {name: self.mask_json(item) for name, item in value.items()}
-        if isinstance(value, list):
-            return [self.mask_json(item) for item in value]
-        return self(value).encode(errors="replace").decode() if isinstance(value, str) else value
+        list_forms = cache(self._list_forms)  # The shared cache may not hold them all.
+
+        def mask(value: Any) -> Any:
+            if isinstance(value, dict):
+                return {name: mask(item) for name, item in value.items()}
+            if isinstance(value, list):
+                return [mask(item) for item in value]
+            if isinstance(value, str):
+                return self._mask(list_forms(), value).encode(errors="replace").decode()
+            return value
+
+        return mask(value)
 
     def partial_secret_length(self, text: str) -> int:
         """Return how many characters at the end of ``text`` could be the start of a secret."""
+        return self._partial_length(self._list_forms(), text)
+
+    def _partial_length(self, secrets: list[_Forms], text: str) -> int:
         longest = 0
-        for form in (form for secret in self._list_forms() for form in secret.exact):
+        for form in (form for secret in secrets for form in secret.exact):
             at = text.find(form[0], max(0, len(text) - len(form) + 1))
             while at >= 0 and not form.startswith(text[at:]):
                 self._pause()

@@ -31,6 +31,7 @@ Candidate: TypeAlias = tuple[Millis, str, bool, Any]
 """The due instant, the id of the job or execution, whether it is exact, the row."""
 
 _AVAILABLE_AT = EXECUTION_COLUMNS.index("available_at")
+_INPUT = EXECUTION_COLUMNS.index("input")
 _DUE = EXECUTION_COLUMNS.index("due")
 
 
@@ -118,6 +119,11 @@ def order_large_jobs(
     times += [(row[_DUE], row[1]) for row in work.executions]
     oldest = {job_id: at for at, job_id in sorted(times, reverse=True)}
     return sorted(large.items(), key=lambda job: (job[1] in request.yielding, oldest[job[0]]))
+
+
+def order_bodies(rows: Sequence[Row]) -> list[Row]:
+    """Sort the executions that have a body by the time that postponing them does not change."""
+    return sorted((row for row in rows if row[_INPUT] is not None), key=itemgetter(_DUE))
 
 
 def omit_passed_over(work: DueWork, budget: DefinitionBudget, rows: list[Row]) -> DueWork:

@@ -14,6 +14,7 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.many_attempts import count_unread, read_attempts
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.jobs.cache import JobCache, row_size
+from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE
 
 MAX_DECODED = 2 << 20
 """No further definition or body is read after so many bytes of each. The largest has 5 MB."""
@@ -88,21 +89,19 @@ class DefinitionBudget:
     def reserve_body(self, execution: Row) -> bool:
         """Make room for the body of an execution's row; return ``False`` if the run must wait."""
         size, namespace = unread_body_size(execution[_INPUT]), execution[_NAMESPACE]
-        if not size:
-            return True
-        if not self._admit(execution[0], namespace, self._body_bytes):
-            return False
-        self._bodies[execution[0]] = namespace, size
-        self._body_bytes += size
-        self._held[namespace] += size
+        if size > MAX_WHOLE_SIZE:  # The limit on claims bounds the smaller ones.
+            if not self._admit(execution[0], namespace, self._body_bytes):
+                return False
+            self._bodies[execution[0]] = namespace, size
+            self._body_bytes += size
+            self._held[namespace] += size
         return True
 
     def read_bodies(self, claims: list[Claim]) -> list[Claim]:
-        """Give claims the bodies that were reserved for them."""
-        if not self._bodies:
-            return claims
-        ids = {claim.execution.id for claim in claims}
-        self.sizes |= {run_id: size for run_id, size in self._bodies.items() if run_id in ids}
+        """Give claims their bodies, and count the reserved ones among them."""
+        if self._bodies:
+            ids = {claim.execution.id for claim in claims}
+            self.sizes |= {run_id: size for run_id, size in self._bodies.items() if run_id in ids}
         return read_bodies(self._conn, claims)
 
     def _admit(self, key: str, namespace: str, already_read: int) -> bool:

@@ -30,6 +30,7 @@ from tocsin.store.sql.claims.candidates import (
     find_overdue,
     is_queued,
     omit_passed_over,
+    order_bodies,
     order_candidates,
     order_large_jobs,
     read_due_work,
@@ -231,7 +232,7 @@ class ClaimTransaction:
         self._jobs, large = self._cache.load_small(conn, self._statements, list(versions.items()))
         if large:
             self._jobs |= budget.load(order_large_jobs(large, work, request))
-        for row in work.executions:
+        for row in order_bodies(work.executions):
             # A run in a pool needs its body only when the pool admits it.
             if (job := self._jobs.get(row[1])) is not None and job.spec.pool is None:
                 budget.reserve_body(row)

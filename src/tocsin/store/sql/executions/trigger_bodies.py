@@ -31,7 +31,7 @@ def store_bodies(conn: Connection, runs: Sequence[Execution]) -> Sequence[Execut
     bodies = {
         run.id: run.input.encode() for run in runs if run.input and len(run.input) > MAX_INLINE
     }
-    if not bodies or not is_upgrade_final(conn):  # An older node would send the stand-in.
+    if not bodies or not is_upgrade_final(conn):  # An older node could not read the run.
         return runs
     rows = [
         {

@@ -19,5 +19,5 @@ def has_node_before(conn: Connection, data_format: int) -> bool:
 
 
 def is_upgrade_final(conn: Connection) -> bool:
-    """Return whether no node of an older format is registered, and none can start any more."""
+    """Return whether no node of an older format is registered, and the last migration has run."""
     return str(conn.scalar(_REVISION)) >= FORMAT_REVISION and not has_node_before(conn, FORMAT)
