@@ -64,6 +64,7 @@ def namespace(name):
         ("POST", "calendars/a/refresh", None),
         ("PUT", "calendars/a", {"import_text": "2027-01-04"}),
         ("POST", "calendars", {"name": "a", "country": "DE"}),
+        ("POST", "checks/", {"unknown": [[]] * 50_000}),
     ],
 )
 async def test_heavy_work_needs_a_worker(store, monkeypatch, method, path, body):

@@ -6,7 +6,7 @@ from typing import Any
 
 from starlette.requests import Request
 
-from tocsin.api.http.body import parse_json, read_bytes
+from tocsin.api.http.body import read_untyped_json
 from tocsin.api.http.warnings import ignore_fields
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.services.common.nesting import MAX_DEPTH, require_depth
@@ -36,8 +36,7 @@ class RequestFields:
 
         The response warns of the fields that the route does not read.
         """
-        raw = await read_bytes(request, limit)
-        body = cls(parse_json(raw) if raw.strip() else {})
+        body = cls(await read_untyped_json(request, limit))
         body._unread = ignore_fields(request, body._data)
         return body
 

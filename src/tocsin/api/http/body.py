@@ -75,7 +75,7 @@ async def read_json(
     return parse_json(raw) if urgent else await _parse_where_it_fits(request, raw)
 
 
-def is_quick_to_parse(raw: bytes) -> bool:
+def is_quick_to_parse(raw: bytes | bytearray) -> bool:
     """Return whether the node can parse JSON itself. No other thread runs meanwhile."""
     if len(raw) <= 2 * MAX_VALUES:
         return True
@@ -111,6 +111,12 @@ async def read_optional_json(request: Request, limit: int) -> Any:
         return {}
     _check_media_type(request)
     return await _parse_where_it_fits(request, raw)
+
+
+async def read_untyped_json(request: Request, limit: int) -> Any:
+    """Like ``read_optional_json``, for any media type: other products' clients often send none."""
+    raw = await read_bytes(request, limit)
+    return await _parse_where_it_fits(request, raw) if raw.strip() else {}
 
 
 def parse_json(raw: bytes) -> Any:

@@ -15,7 +15,7 @@ from starlette.convertors import StringConvertor, register_url_convertor
 from tocsin.api.auth.authenticator import get_caller, get_caller_scope, scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
-from tocsin.api.http.body import parse_json, read_bytes
+from tocsin.api.http.body import read_untyped_json
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.api.http.responses import json_response
 from tocsin.api.http.routing import warn_of_unknown_parameters
@@ -96,8 +96,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def read_body(request: Request) -> Any:
         # Ignore the content type: the healthchecks examples send JSON as a form.
-        raw = await read_bytes(request, context.body_limits.body)
-        return parse_json(raw) if raw.strip() else {}
+        return await read_untyped_json(request, context.body_limits.body)
 
     async def read_unused_fields(request: Request) -> dict[str, Any]:
         """Return the fields sent to a route that takes none, and accepts any body."""
