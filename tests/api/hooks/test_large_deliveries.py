@@ -9,7 +9,10 @@ import pytest
 
 from tests.api.harness import serving
 from tests.api.hooks.deliveries import PARAMS, PUSH, READ, call, new_url
+from tests.api.single_job import JOB
 from tests.support.stores import InMemory
+from tests.support.workers import AMPLE
+from tocsin.services.workers.pool import WorkerPool
 
 MB = 1_000_000
 FORM = {"content-type": "application/x-www-form-urlencoded"}
@@ -80,6 +83,64 @@ async def test_stalled_senders_are_refused_with_an_alert_and_make_room(api, monk
         await asyncio.gather(*(call(api, url, 408, content=stalled()) for _ in range(3)))
     assert [refusal.reason for refusal in await api.store.list_refusals()] == ["slow"]
     assert (await call(api, url, content=stream(2)))["result"] == "accepted"
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        {"json": PUSH | {"more": "x" * 2 * MB}},
+        {"json": PUSH | {"more": [[]] * 100_000}},
+        {
+            "content": urlencode({"payload": json.dumps(PUSH | {"a": "%" * 50_000})}),
+            "headers": FORM,
+        },
+    ],
+    ids=["bytes", "values", "escapes"],
+)
+async def test_the_node_does_not_parse_an_expensive_body(api, monkeypatch, body):
+    await api.create(name="job", schedule=None, params=PARAMS)
+    monkeypatch.delattr("tocsin.services.hooks.deliveries.parse_body")
+    response = await call(api, await new_url(api), **body)
+    assert (await api.store.get_execution(response["execution_id"])).context.params == READ
+
+
+async def test_a_large_value_is_refused_by_name(api):
+    await api.create(name="job", schedule=None, params=PARAMS)
+    response = await call(api, await new_url(api), 422, json={"ref": [[]] * MB})
+    assert [error["field"] for error in response["errors"]] == ["params.ref"]
+    assert [refusal.reason for refusal in await api.store.list_refusals()] == ["invalid"]
+
+
+async def test_a_delivery_is_not_lost_for_lack_of_a_worker(monkeypatch):
+    monkeypatch.setattr("tocsin.services.workers.process._find_python", lambda: "/missing/python")
+    async with serving(InMemory(), workers=WorkerPool(AMPLE)) as api:
+        await api.create(name="job", schedule=None, params=PARAMS)
+        response = await call(api, await new_url(api), content=stream(2))
+        assert (await api.store.get_execution(response["execution_id"])).context.params == READ
+
+
+async def test_slow_senders_do_not_hold_up_another_namespace(api, monkeypatch):
+    async def slow():
+        yield b" " * 2 * MB
+        await finish.wait()
+        yield b"{}"
+
+    monkeypatch.setattr("tocsin.api.hooks.bodies.LARGE_TIMEOUT", 3_600)
+    urls, finish = [], asyncio.Event()
+    for name in ("slow", "other"):
+        headers = {"Tocsin-Namespace": name}
+        job = {"target": {"log": "x"}, "params": PARAMS}
+        await api.ask("PUT", JOB, json=job, headers=headers, status=201)
+        urls.append(
+            (await api.ask("POST", f"{JOB}/hook", headers=headers, status=201)).json()["url"]
+        )
+    senders = asyncio.gather(*(call(api, urls[0], content=slow()) for _ in range(4)))
+    try:
+        async with asyncio.timeout(30):
+            assert (await call(api, urls[1], content=stream(2)))["result"] == "accepted"
+    finally:
+        finish.set()
+        await senders
 
 
 async def test_a_body_beyond_the_limit_is_refused_with_an_alert(api):

@@ -3,20 +3,26 @@
 import asyncio
 from collections.abc import AsyncIterator
 from contextlib import AsyncExitStack
+from functools import partial
 from typing import Final
+from weakref import WeakValueDictionary
 
 from fastapi import Request
 from starlette.requests import ClientDisconnect
 
-from tocsin.api.http.body import stream_bytes
+from tocsin.api.http.body import MAX_VALUES, is_quick_to_parse, stream_bytes
 from tocsin.api.http.error_responses import RequestRejected
+from tocsin.domain.errors import CapacityExceeded, WorkerFailed
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.hooks.bodies import LARGE
 from tocsin.services.hooks.deliveries import Delivery, DeliveryReader
+from tocsin.services.workers.pool import Offload
 
 MAX_BODY: Final = 32 * 1_048_576
 """GitHub sends up to 25 MB."""
 
-LARGE_AT_ONCE: Final = 2
+LARGE_AT_ONCE: Final = 3
+LARGE_PER_NAMESPACE: Final = 2
 """How many large bodies a node holds in memory. The senders of others wait."""
 
 LARGE_TIMEOUT = 30.0
@@ -26,17 +32,21 @@ LARGE_TIMEOUT = 30.0
 class BodyReceiver:
     """Reads deliveries with bounded memory."""
 
-    def __init__(self, general_limit: int) -> None:
+    def __init__(self, general_limit: int, offload: Offload) -> None:
         self._general_limit = general_limit
-        self._large = asyncio.Semaphore(LARGE_AT_ONCE)
+        self._offload = offload
+        self._places = asyncio.Semaphore(LARGE_AT_ONCE)
+        self._namespaces: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
 
-    async def receive(self, request: Request, reader: DeliveryReader) -> Delivery:
+    async def receive(
+        self, request: Request, reader: DeliveryReader, scope: CallerScope
+    ) -> Delivery:
         """Read a request to its end; rejects an incomplete, oversized or invalid body."""
         limit = max(MAX_BODY, self._general_limit)
         chunks = stream_bytes(request, limit, remedy="the delivery was not accepted")
         try:
             if reader.needs_body:
-                return await self._read(chunks, reader)
+                return await self._read(chunks, reader, scope)
             async for _ in chunks:  # A sender may not read a response that comes before the end.
                 pass
         except (TimeoutError, ClientDisconnect):
@@ -44,16 +54,25 @@ class BodyReceiver:
             raise RequestRejected(408, "too_slow", detail, headers=close) from None
         return reader.read(b"")
 
-    async def _read(self, chunks: AsyncIterator[bytes], reader: DeliveryReader) -> Delivery:
-        received = bytearray()
+    async def _read(
+        self, chunks: AsyncIterator[bytes], reader: DeliveryReader, scope: CallerScope
+    ) -> Delivery:
+        body = bytearray()
         async with AsyncExitStack() as held:
-            async for chunk in chunks:
-                if len(received) <= LARGE < len(received) + len(chunk):
-                    await held.enter_async_context(self._large)
-                    await held.enter_async_context(asyncio.timeout(LARGE_TIMEOUT))
-                received += chunk
-            body = bytes(received)
-            received.clear()
-            if len(body) <= LARGE:
+            async with asyncio.timeout(None) as upload:
+                async for chunk in chunks:
+                    if len(body) <= LARGE < len(body) + len(chunk):
+                        await held.enter_async_context(self._places_of(scope.namespace))
+                        await held.enter_async_context(self._places)
+                        upload.reschedule(asyncio.get_running_loop().time() + LARGE_TIMEOUT)
+                    body += chunk
+            if is_quick_to_parse(body) and body.count(b"%") <= MAX_VALUES:
                 return reader.read(body)
-            return await asyncio.to_thread(reader.read, body)
+            # The body has arrived, so the run starts even if the sender does not wait for a worker.
+            try:
+                return await self._offload(scope, partial(reader.read, body))
+            except (CapacityExceeded, WorkerFailed):  # A delay is better than a lost delivery.
+                return await asyncio.to_thread(reader.read, body)
+
+    def _places_of(self, namespace: str) -> asyncio.Semaphore:
+        return self._namespaces.setdefault(namespace, asyncio.Semaphore(LARGE_PER_NAMESPACE))

@@ -26,7 +26,7 @@ from tocsin.domain.hooks.model import HOOK_PATH
 from tocsin.domain.hooks.refusals import RefusalReason
 from tocsin.domain.instant import format_instant
 from tocsin.services.hooks.deliveries import DeliveryReader
-from tocsin.services.hooks.service import Receipt
+from tocsin.services.hooks.service import Receipt, sender_scope
 
 log = structlog.stdlib.get_logger("tocsin.api")
 
@@ -75,7 +75,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     hooks = context.services.hooks
     scoped = scoped_to_caller(hooks)
     rates = context.rates or RateCounters()
-    bodies = BodyReceiver(context.body_limits.body)
+    bodies = BodyReceiver(context.body_limits.body, context.services.workers.offload)
 
     @app.get(
         _PATH,
@@ -121,10 +121,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 detail = f"more than {limit.limit:,} requests a minute"
                 raise RateLimitExceeded(detail, wait=limit.reset)
             reader = DeliveryReader(request.headers, request.query_params, job.spec.params)
-            delivery = await bodies.receive(request, reader)
+            scope = sender_scope(job, get_client_address(request))
+            delivery = await bodies.receive(request, reader, scope)
             if reader.is_greeting:
                 return json_response(_IGNORED, 202)
-            receipt = await hooks.deliver(job, delivery, get_client_address(request))
+            receipt = await hooks.deliver(job, delivery, scope)
         except (InvalidInput, RateLimitExceeded, RequestRejected) as error:
             # Few people read the delivery log of the sending service.
             log.warning("hook.refused", job=job.name, namespace=job.namespace, error=str(error))

@@ -8,6 +8,7 @@ import msgspec
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.parameters import Parameter
 from tocsin.services.hooks.bodies import MISSING, find_value, parse_body
+from tocsin.services.jobs.parameters import read_values
 
 ID_HEADERS = (
     "webhook-id",  # Standard Webhooks, and Tocsin's own calls
@@ -29,8 +30,8 @@ class Delivery:
 
     id: str | None
     """The id by which the sender marks repetitions, if it has one."""
-    values: Mapping[str, object]
-    """The parameters that the request has."""
+    params: Mapping[str, str]
+    """The value of each of the job's parameters."""
 
 
 class DeliveryReader:
@@ -39,7 +40,10 @@ class DeliveryReader:
     def __init__(
         self, headers: Mapping[str, str], query: Mapping[str, str], params: Mapping[str, Parameter]
     ) -> None:
-        self._headers = headers
+        self.is_greeting = headers.get("x-github-event") == "ping"
+        """Whether this is the event with which GitHub checks a new webhook."""
+        self._params = params
+        self._content_type = headers.get("content-type", "")
         self._id = next(filter(None, map(headers.get, ID_HEADERS)), None)
         self._has_id_in_body = self._id is None and "stripe-signature" in headers
         self._values = {name: query[name] for name in params if name in query}
@@ -48,25 +52,22 @@ class DeliveryReader:
         }
 
     @property
-    def is_greeting(self) -> bool:
-        """Whether this is the event with which GitHub checks a new webhook."""
-        return self._headers.get("x-github-event") == "ping"
-
-    @property
     def needs_body(self) -> bool:
         """Whether the body may have the id or a parameter."""
         return not self.is_greeting and (self._has_id_in_body or bool(self._paths))
 
-    def read(self, body: bytes) -> Delivery:
-        """Return the delivery; raises ``InvalidInput`` if the body is neither JSON nor a form."""
+    def read(self, body: bytes | bytearray) -> Delivery:
+        """Return the delivery; raises ``InvalidInput`` if the body or a value is invalid."""
+        if self.is_greeting:
+            return Delivery(id=None, params={})
         try:
-            content = parse_body(body, self._headers.get("content-type", ""))
+            content = parse_body(bytes(body), self._content_type)
             found = {name: find_value(content, path) for name, path in self._paths.items()}
             event = find_value(content, "id") if self._has_id_in_body else None
         except (ValueError, RecursionError, msgspec.DecodeError):
             raise InvalidInput.of("", "the body must be JSON or a URL-encoded form") from None
+        values = {name: value for name, value in found.items() if value is not MISSING}
         return Delivery(
             id=event if event and isinstance(event, str) else self._id,
-            values={name: value for name, value in found.items() if value is not MISSING}
-            | self._values,
+            params=read_values(self._params, values | self._values),
         )

@@ -27,7 +27,6 @@ from tocsin.services.executions.manual_runs import describe_trigger, manual_exec
 from tocsin.services.executions.service import ExecutionService
 from tocsin.services.hooks.deliveries import Delivery
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
-from tocsin.services.jobs.parameters import read_values
 from tocsin.store.port import (
     ExecutionStore,
     HookStore,
@@ -104,16 +103,14 @@ class HookService(AuditedService[_Store]):
             raise NotFound("this trigger URL is unknown; it may have been replaced or revoked")
         return job
 
-    async def deliver(self, job: Job, delivery: Delivery, address: str) -> Receipt:
+    async def deliver(self, job: Job, delivery: Delivery, scope: CallerScope) -> Receipt:
         """Run a job once per delivery id, after the deliveries that arrived before.
 
         A paused or retired job gets a skipped execution, which can be retried. Raises
         ``InvalidInput`` or ``QueueFull``, and then does not remember the id.
         """
-        params, now = read_values(job.spec.params, delivery.values), self._now()
-        actor = Actor(type="hook", id=job.id, name="trigger URL")
-        caller = self.with_scope(CallerScope(namespace=job.namespace, actor=actor, address=address))
-        due = manual_execution(job, TriggerKind.MANUAL, "", now, None, params=params)
+        now, caller = self._now(), self.with_scope(scope)
+        due = manual_execution(job, TriggerKind.MANUAL, "", now, None, params=delivery.params)
         salt, indirect = self._new_id(), await IndirectChanges.of(caller).review_run(job)
 
         def build(
@@ -157,6 +154,12 @@ class HookService(AuditedService[_Store]):
     def _audit_entry(self, action: str, job: Job, after: Json = None) -> AuditEntry:
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         return self._new_audit_entry(action, subject, after=after)
+
+
+def sender_scope(job: Job, address: str) -> CallerScope:
+    """Return the caller that a request to a job's trigger URL counts as."""
+    actor = Actor(type="hook", id=job.id, name="trigger URL")
+    return CallerScope(namespace=job.namespace, actor=actor, address=address)
 
 
 def _remember(delivery: Delivery, run: Execution) -> IdempotentRequest | None:
