@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from itertools import cycle
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339
@@ -60,8 +61,17 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
     key = node.post("/keys", {"name": "loud", "role": "admin", "namespace": "loud"})["key"]
     document = node.client.get("/api/openapi.json").json()
     loud, observer, spans = _Client(node, key), _Observer(node, pings), {}
+    scale = 0.1 if bench.quick else 1
+
+    def fetch(request: Request) -> Any:
+        headers = {"Authorization": f"Bearer {key}"}
+        sent = node.client.request(
+            request.method, request.path, content=request.body, headers=headers
+        )
+        return sent.raise_for_status().json()
+
     with observer.running():
-        for name, build in phases(document, receiver.url("/loud"), 0.1 if bench.quick else 1):
+        for name, build in phases(document, receiver.url("/loud"), scale, fetch):
             requests = build()
             began = now_ms()
             _send_phase(bench, loud, observer, requests)
@@ -99,9 +109,9 @@ def _send_phase(
     while first or time.monotonic() < end:
         for request in requests:
             began = now_ms()
-            status = loud.send(request.method, request.path, request.body)
+            status = loud.send(request.method, request.path, request.body, request.key)
             while now_ms() < request.until:
-                status = loud.send(request.method, request.path, request.body)
+                status = loud.send(request.method, request.path, request.body, request.key)
             span = range(began, now_ms() + 1)
             if status >= 500 and status != 507:
                 raise RuntimeError(f"{request.label} got {status}")
@@ -130,8 +140,10 @@ class _Client:
         self._connection = http.client.HTTPConnection(node.host, node.port, timeout=600)
         self._headers = {"Authorization": f"Bearer {key}", "Content-Type": "application/json"}
 
-    def send(self, method: str, path: str, body: bytes | None = None) -> int:
-        headers = self._headers
+    def send(
+        self, method: str, path: str, body: bytes | None = None, key: str | None = None
+    ) -> int:
+        headers = self._headers | ({"Authorization": f"Bearer {key}"} if key else {})
         if method == "POST" and path.endswith(":batch"):  # The node then hashes the body.
             headers = {**headers, "Idempotency-Key": str(time.monotonic_ns())}
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):  # It was refused early.

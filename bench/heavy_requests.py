@@ -6,6 +6,7 @@ from dataclasses import dataclass, replace
 from datetime import date, timedelta
 from itertools import cycle
 from typing import Any
+from urllib.parse import urlsplit
 
 import orjson
 from tests.support.process import now_ms, rfc3339
@@ -34,6 +35,8 @@ class Request:
     body: bytes | None = None
     until: int = 0
     """It is repeated until this time."""
+    key: str | None = None
+    """The key to send, if not the namespace's own."""
 
 
 def _request(label: str, method: str, path: str, body: object = None) -> Request:
@@ -42,9 +45,12 @@ def _request(label: str, method: str, path: str, body: object = None) -> Request
 
 
 def phases(
-    document: Mapping[str, Any], url: str, scale: float
+    document: Mapping[str, Any], url: str, scale: float, fetch: Callable[[Request], Any]
 ) -> Iterator[tuple[str, Callable[[], Sequence[Request]]]]:
-    """Yield each phase's name, and the function that builds its requests. Jobs call ``url``."""
+    """Yield each phase's name, and the function that builds its requests.
+
+    Jobs call ``url``. ``fetch`` sends a request that prepares a phase, and returns the response.
+    """
 
     def jobs(count: int, prefix: str = "job", **fields: object) -> list[dict[str, Any]]:
         job = {"schedule": YEARLY, "target": {"url": url}, **fields}
@@ -229,6 +235,43 @@ def phases(
             *[_request("while they start", "GET", "/jobs/held")] * 100,
         ]
 
+    def deliveries() -> Sequence[Request]:
+        # Each step of each path is a search through the body.
+        params = {f"p{number}": {"default": "", "path": f"a.b.p{number}"} for number in range(20)}
+        job = {"target": {"url": url}, "params": params, "pool": "delivered"}
+        fetch(_request("closed", "PUT", "/pools/delivered", {"concurrency": 0}))
+        fetch(_request("20 parameters", "PUT", "/jobs/delivered", job))
+        path = urlsplit(fetch(_request("its URL", "POST", "/jobs/delivered/hook"))["url"]).path
+        longest = orjson.dumps({"a": {"b": dict.fromkeys(params, "\N{BELL}" * 1_000)}})
+        nested = (b'{"a":{"b":{"c":[%b0]}}}' % (b"[]," * count) for count in (340_000, 11_000_000))
+        return [
+            *(Request(f"a delivery of {len(body):,} bytes", "POST", path, body) for body in nested),
+            *[Request("the longest parameters", "POST", path, longest)] * int(1_000 * scale),
+            _request("the longest parameters", "GET", "/executions?job=delivered&limit=1000"),
+            _request("opened", "PUT", "/pools/delivered", {"concurrency": 1_000}),
+            *[_request("while they start", "GET", "/jobs/delivered")] * 200,
+        ]
+
+    def runner_files() -> Sequence[Request]:
+        runner = {"name": f"host-{now_ms()}", "allow_schedules": True}
+        key = fetch(_request("with schedules", "POST", "/runners", runner))["key"]
+        schedules = {f"c{number}": {"schedule": YEARLY} for number in range(int(2_000 * scale))}
+        poll = {"schedules": schedules, "commands": list(schedules), "capacity": 1, "wait": 0}
+        nested = {"schedules": {"c": {"schedule": [[]] * 340_000}}}
+        requests = [
+            _request("2,000 schedules", "POST", "/runner/check", {"schedules": schedules}),
+            *[_request("2,000 schedules", "POST", "/runner/poll", poll)] * 5,
+            _request("340,000 values", "POST", "/runner/check", nested),
+        ]
+        return [replace(request, key=key) for request in requests]
+
+    def large_metadata() -> Sequence[Request]:
+        described = jobs(1_000, "0-described", metadata={"a": [[]] * 5_400})
+        return [
+            _request("the largest metadata", "PUT", "/jobs:batch", {"jobs": described}),
+            *[_request("the largest metadata", "GET", "/jobs?limit=1000")] * 3,
+        ]
+
     def many_attempts() -> Sequence[Request]:
         target = {"url": f"{url}?bytes=4096", "failure_keywords": ["x"]}
         retry = {"max_attempts": 100, "initial": "100ms", "factor": 1, "on": ["keyword"]}
@@ -305,6 +348,9 @@ def phases(
     yield "many rules", many_rules
     yield "keywords", keywords
     yield "large triggers", large_triggers
+    yield "deliveries", deliveries
+    yield "runner files", runner_files
+    yield "large metadata", large_metadata
     yield "many attempts", many_attempts
     yield "long secrets", long_secrets
     yield "deletions", deletions
@@ -340,3 +386,4 @@ def _full_bodies(document: Mapping[str, Any]) -> Iterator[Request]:
     for method, path, operation in _operations(document):
         if "requestBody" in operation:
             yield _request("95,000 unknown fields", method, path, body)
+    yield _request("95,000 unknown fields", "POST", "/checks/", body)
