@@ -21,7 +21,7 @@ from tocsin.store.sql.common.rows import (
     READ_JOB_SQL,
 )
 from tocsin.store.sql.common.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
-from tocsin.store.sql.executions.many_attempts import LIGHT_COLUMNS_SQL
+from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, QUEUED, WAITING, executions
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import jobs, timers

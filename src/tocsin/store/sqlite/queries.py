@@ -14,7 +14,7 @@ from tocsin.store.sql.common.rows import (
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
-from tocsin.store.sql.executions.many_attempts import LIGHT_COLUMNS_SQL
+from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import timers

@@ -11,7 +11,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.store.port import Claim, ClaimRequest
 from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.executions.many_attempts import count_unread, read_attempts
+from tocsin.store.sql.executions.large_rows import complete_rows, unread_size
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.jobs.cache import JobCache, row_size
 from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE
@@ -19,7 +19,7 @@ from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE
 MAX_DECODED = 2 << 20
 """No further definition or body is read after so many bytes of each. The largest has 5 MB."""
 
-MAX_ATTEMPTS = 500
+MAX_UNREAD = 500
 """No further long list of attempts is read after so many attempts."""
 
 MAX_HELD = 128 << 20
@@ -71,20 +71,20 @@ class DefinitionBudget:
                     found |= self._cache.decode_rows([row])
         return found
 
-    def read_attempts(self, executions: Sequence[Row]) -> list[Row]:
+    def complete_rows(self, executions: Sequence[Row]) -> list[Row]:
         """Complete the rows of executions, namespaces in turn; omit those that must wait."""
         ahead: Counter[str] = Counter()
         turns = []
-        for row in filter(count_unread, executions):
+        for row in filter(unread_size, executions):
             turns.append((ahead[row[_NAMESPACE]], row))
-            ahead[row[_NAMESPACE]] += count_unread(row)
+            ahead[row[_NAMESPACE]] += unread_size(row)
         total = 0
         for _, row in sorted(turns, key=itemgetter(0)):
-            if total >= MAX_ATTEMPTS:
+            if total >= MAX_UNREAD:
                 self.passed_over.add(row[0])
-            total += count_unread(row)
+            total += unread_size(row)
         rows = [row for row in executions if row[0] not in self.passed_over]
-        return read_attempts(self._conn, rows)
+        return complete_rows(self._conn, rows)
 
     def reserve_body(self, execution: Row) -> bool:
         """Make room for the body of an execution's row; return ``False`` if the run must wait."""

@@ -236,7 +236,7 @@ class ClaimTransaction:
             # A run in a pool needs its body only when the pool admits it.
             if (job := self._jobs.get(row[1])) is not None and job.spec.pool is None:
                 budget.reserve_body(row)
-        rows = budget.read_attempts(
+        rows = budget.complete_rows(
             [row for row in work.executions if budget.passed_over.isdisjoint(row[:2])]
         )
         if not budget.passed_over:

@@ -239,7 +239,7 @@ class Statements(ReportStatements, Protocol):
     ) -> Sequence[Row]:
         """Return due, unqueued pending executions by due time and id, descending if ``newest``.
 
-        Each row is ``many_attempts.LIGHT_COLUMNS``, then the job version.
+        Each row is ``large_rows.LIGHT_COLUMNS``, then the job version.
         """
 
     def due_queued_executions(

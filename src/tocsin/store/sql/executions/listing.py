@@ -39,7 +39,7 @@ from tocsin.store.sql.common.tag_filters import (
     tag_conditions,
 )
 from tocsin.store.sql.deferred.tables import deferred_attempts
-from tocsin.store.sql.executions.many_attempts import LIGHT_COLUMNS, count_unread, read_attempts
+from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, complete_rows, unread_size
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, success_gaps
 from tocsin.store.sql.jobs.tables import job_tags, jobs
 
@@ -54,7 +54,7 @@ _WAITS_FOR_WORKER = exists().where(
 MAX_MERGED_JOBS = 5_000
 """Maximum jobs to read individually; a list of more continues with another scan."""
 
-MAX_ATTEMPTS = 5_000
+MAX_UNREAD = 5_000
 """A page ends early if its long lists of attempts would have more."""
 
 _USED_TAG = (
@@ -110,10 +110,10 @@ def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
         if end is None or (row[0] <= end if query.ascending else row[0] >= end)
     ]
     rows.sort(key=itemgetter(0), reverse=not query.ascending)
-    fitting = sum(total <= MAX_ATTEMPTS for total in accumulate(map(count_unread, rows)))
+    fitting = sum(total <= MAX_UNREAD for total in accumulate(map(unread_size, rows)))
     limit = query.limit if fitting == len(rows) else min(query.limit, max(1, fitting))
     page = build_page(rows, limit, end, itemgetter(0))
-    items = map(execution_from_row, giving_way(read_attempts(conn, page.items)))
+    items = map(execution_from_row, giving_way(complete_rows(conn, page.items)))
     return Page(items=list(items), next=page.next)
 
 

@@ -23,7 +23,7 @@ from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.rows import node_from_row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.executions.many_attempts import LIGHT_COLUMNS
+from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.jobs.cache import JobCache
@@ -324,7 +324,7 @@ class PoolAdmission:
         rows = conn.execute(_LOCK_WAITERS, {"ids": [one.execution_id for one in waiters]})
         locked = {row.id: row for row in rows}
         queued = [locked[one.execution_id] for one in waiters if one.execution_id in locked]
-        by_id = {row[0]: row for row in self._budget.read_attempts(queued)}
+        by_id = {row[0]: row for row in self._budget.complete_rows(queued)}
         # A job that is being edited is skipped, so that its old definition does not run.
         job_ids = sorted({one.job_id for one in waiters})
         versions = {row.id: row.version for row in conn.execute(_LOCK_JOBS, {"ids": job_ids})}

@@ -1,7 +1,7 @@
 """Long lists of attempts, which claims and lists read for only some of their rows.
 
 A run can have 100 attempts, and a claim or a page has a thousand runs. So their queries return null
-in place of a long list, and ``read_attempts`` completes the rows that are used.
+in place of a long list, and ``complete_rows`` completes the rows that are used.
 """
 
 from collections.abc import Sequence
@@ -33,16 +33,16 @@ _COUNT = EXECUTION_COLUMNS.index("attempt_count")
 _WHOLE = select(executions).where(in_ids(executions.c.id))
 
 
-def count_unread(row: Row) -> int:
+def unread_size(row: Row) -> int:
     """Return how many attempts a row of ``LIGHT_COLUMNS`` lacks."""
     count = row[_COUNT]
     # SQLite sorts the other types of a damaged row after all numbers.
     return (count if count > FEW else 0) if isinstance(count, int) else FEW + 1
 
 
-def read_attempts(conn: Connection, rows: Sequence[Row]) -> list[Row]:
+def complete_rows(conn: Connection, rows: Sequence[Row]) -> list[Row]:
     """Replace the rows that lack attempts with whole ones, and omit those deleted since."""
-    unread = {row[0] for row in rows if count_unread(row)}
+    unread = {row[0] for row in rows if unread_size(row)}
     if not unread:
         return list(rows)
     whole = {

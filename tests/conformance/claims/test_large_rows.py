@@ -57,7 +57,7 @@ async def test_another_namespace_does_not_wait_for_the_older_runs(store):
 
 @pytest.mark.parametrize(("bounded", "sizes"), [(True, [3, 3, 1]), (False, [7])])
 async def test_the_pages_of_a_list_have_every_run(store, monkeypatch, bounded, sizes):
-    monkeypatch.setattr("tocsin.store.sql.executions.listing.MAX_ATTEMPTS", 300)
+    monkeypatch.setattr("tocsin.store.sql.executions.listing.MAX_UNREAD", 300)
     expected, pages, cursor = await add_runs(store, 7), [], None
     while not pages or cursor is not None:
         query = ExecutionQuery(namespace="default", ascending=True, bounded=bounded, cursor=cursor)
