@@ -1,10 +1,11 @@
-"""Runs with many attempts are claimed and listed in parts, and none loses an attempt."""
+"""Runs with many attempts or long parameters are claimed and listed in parts, and whole."""
 
 import pytest
 
 from tests.support.build import HOUR, NOW, SECOND, at, failed_attempt, job, triggered
 from tests.support.drive import add, claim, join, trigger
 from tests.support.pools import put_pool
+from tocsin.domain.executions.run_context import RunContext
 from tocsin.store.port import ExecutionQuery
 
 ATTEMPTS = tuple(failed_attempt(number) for number in range(1, 100))
@@ -15,10 +16,13 @@ async def _node(store):
     await join(store)
 
 
-async def add_runs(store, count, name="job", due=NOW, **fields):
+async def add_runs(store, count, name="job", due=NOW, large=None, **fields):
     target = job(name, at(NOW + HOUR), **fields)
     await add(store, target)
-    runs = [triggered(target, due - count + n, attempts=ATTEMPTS) for n in range(count)]
+    runs = [
+        triggered(target, due - count + n, **(large or {"attempts": ATTEMPTS}))
+        for n in range(count)
+    ]
     for run in runs:
         await trigger(store, run)
     return [run.id for run in runs]
@@ -68,3 +72,23 @@ async def test_the_pages_of_a_list_have_every_run(store, monkeypatch, bounded, s
     assert [(run.id, run.attempts) for page in pages for run in page] == [
         (run_id, ATTEMPTS) for run_id in expected
     ]
+
+
+@pytest.mark.parametrize("fields", [{}, {"pool": "db"}], ids=["plain", "pool"])
+async def test_runs_with_long_parameters_are_listed_and_claimed_in_parts(
+    store, monkeypatch, fields
+):
+    monkeypatch.setattr("tocsin.store.sql.executions.listing.MAX_UNREAD", 300)
+    context = RunContext(params={f"p{number}": "é" * 1_000 for number in range(20)})
+    await put_pool(store, concurrency=100)
+    expected = await add_runs(store, 50, large={"context": context}, **fields)
+    page = await store.list_executions(ExecutionQuery(namespace="default", bounded=True))
+    assert 0 < len(page.items) < 50
+    assert page.next is not None
+    runs = []
+    while len(runs) < len(expected):
+        claimed = await claim(store)
+        assert 0 < len(claimed.claims) < 50
+        runs += [each.execution for each in claimed.claims]
+    assert [run.id for run in runs] == expected
+    assert all(run.context == context for run in [*runs, *page.items])

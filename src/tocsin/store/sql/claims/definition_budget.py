@@ -1,4 +1,4 @@
-"""Limits on what a claim reads: uncached definitions, long bodies and long lists of attempts."""
+"""Limits on what a claim reads: uncached definitions, long bodies and large rows."""
 
 from collections import Counter
 from collections.abc import Iterable, Sequence
@@ -20,7 +20,7 @@ MAX_DECODED = 2 << 20
 """No further definition or body is read after so many bytes of each. The largest has 5 MB."""
 
 MAX_UNREAD = 500
-"""No further long list of attempts is read after so many attempts."""
+"""No further large row is read once their ``unread_size`` has reached this."""
 
 MAX_HELD = 128 << 20
 MAX_HELD_PER_NAMESPACE = 32 << 20
@@ -53,7 +53,7 @@ class DefinitionBudget:
         self.sizes: dict[str, tuple[str, int]] = {}
         """The namespace and size of each definition and body that was read, by job or run id."""
         self.passed_over: set[str] = set()
-        """The jobs that were not loaded, and the runs whose bodies or attempts were not read."""
+        """The jobs that were not loaded, and the runs whose bodies or large rows were not read."""
         self.without_room: set[str] = set()
         """Those of them that must wait until the node holds less."""
 

@@ -55,7 +55,7 @@ MAX_MERGED_JOBS = 5_000
 """Maximum jobs to read individually; a list of more continues with another scan."""
 
 MAX_UNREAD = 5_000
-"""A page ends early if its long lists of attempts would have more."""
+"""A page ends early if its large rows would have a greater ``unread_size``."""
 
 _USED_TAG = (
     select(job_tags.c.tag).where(job_tags.c.tag.in_(bindparam("tags", expanding=True))).limit(1)
