@@ -3,6 +3,7 @@
 import asyncio
 import json
 import tracemalloc
+from contextlib import AsyncExitStack
 from urllib.parse import urlencode
 
 import pytest
@@ -12,6 +13,8 @@ from tests.api.hooks.deliveries import PARAMS, PUSH, READ, call, new_url
 from tests.api.single_job import JOB
 from tests.support.stores import InMemory
 from tests.support.workers import AMPLE
+from tocsin.domain.access.audit import Actor
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.workers.pool import WorkerPool
 
 MB = 1_000_000
@@ -116,6 +119,36 @@ async def test_a_delivery_is_not_lost_for_lack_of_a_worker(monkeypatch):
     async with serving(InMemory(), workers=WorkerPool(AMPLE)) as api:
         await api.create(name="job", schedule=None, params=PARAMS)
         response = await call(api, await new_url(api), content=stream(2))
+        assert (await api.store.get_execution(response["execution_id"])).context.params == READ
+
+
+async def test_a_small_delivery_does_not_pass_a_large_one(api):
+    async def large():
+        yield json.dumps({"ref": "first", "more": [[]] * 100_000}).encode()
+        arrived.set()
+
+    await api.create(name="job", schedule=None, params=PARAMS, overlap="queue")
+    url, arrived = await new_url(api), asyncio.Event()
+    first = asyncio.create_task(call(api, url, content=large()))
+    await arrived.wait()
+    responses = [await call(api, url, json={"ref": "second"}), await first]
+    runs = [await api.store.get_execution(one["execution_id"]) for one in responses]
+    runs.sort(key=lambda run: run.fire_time)
+    assert [run.context.params["ref"] for run in runs] == ["first", "second"]
+
+
+@pytest.mark.parametrize("busy", [["default"], ["default", "other"]])
+async def test_a_delivery_does_not_wait_for_long_requests(monkeypatch, busy):
+    workers = WorkerPool(AMPLE)
+    async with serving(InMemory(), workers=workers) as api, AsyncExitStack() as turns:
+        await api.create(name="job", schedule=None, params=PARAMS)
+        for name in busy:
+            scope = CallerScope(namespace=name, actor=Actor(type="key", name="ci"))
+            await turns.enter_async_context(workers.turn(scope))
+        if len(busy) == 1:  # The other worker is free.
+            monkeypatch.delattr("tocsin.services.hooks.deliveries.parse_body")
+        async with asyncio.timeout(30):
+            response = await call(api, await new_url(api), content=stream(2))
         assert (await api.store.get_execution(response["execution_id"])).context.params == READ
 
 

@@ -12,7 +12,6 @@ from starlette.requests import ClientDisconnect
 
 from tocsin.api.http.body import MAX_VALUES, is_quick_to_parse, stream_bytes
 from tocsin.api.http.error_responses import RequestRejected
-from tocsin.domain.errors import CapacityExceeded, WorkerFailed
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.hooks.bodies import LARGE
 from tocsin.services.hooks.deliveries import Delivery, DeliveryReader
@@ -37,6 +36,7 @@ class BodyReceiver:
         self._offload = offload
         self._places = asyncio.Semaphore(LARGE_AT_ONCE)
         self._namespaces: WeakValueDictionary[str, asyncio.Semaphore] = WeakValueDictionary()
+        self._senders: WeakValueDictionary[str | None, asyncio.Lock] = WeakValueDictionary()
 
     async def receive(
         self, request: Request, reader: DeliveryReader, scope: CallerScope
@@ -52,7 +52,7 @@ class BodyReceiver:
         except (TimeoutError, ClientDisconnect):
             detail, close = "the body did not arrive in time", {"Connection": "close"}
             raise RequestRejected(408, "too_slow", detail, headers=close) from None
-        return reader.read(b"")
+        return await self._parse(bytearray(), reader, scope)
 
     async def _read(
         self, chunks: AsyncIterator[bytes], reader: DeliveryReader, scope: CallerScope
@@ -66,13 +66,14 @@ class BodyReceiver:
                         await held.enter_async_context(self._places)
                         upload.reschedule(asyncio.get_running_loop().time() + LARGE_TIMEOUT)
                     body += chunk
+            return await self._parse(body, reader, scope)
+
+    async def _parse(self, body: bytearray, reader: DeliveryReader, scope: CallerScope) -> Delivery:
+        # A job's later deliveries must not pass one that is being parsed.
+        async with self._senders.setdefault(scope.actor.id, asyncio.Lock()):
             if is_quick_to_parse(body) and body.count(b"%") <= MAX_VALUES:
                 return reader.read(body)
-            # The body has arrived, so the run starts even if the sender does not wait for a worker.
-            try:
-                return await self._offload(scope, partial(reader.read, body))
-            except (CapacityExceeded, WorkerFailed):  # A delay is better than a lost delivery.
-                return await asyncio.to_thread(reader.read, body)
+            return await self._offload(scope, partial(reader.read, body))
 
     def _places_of(self, namespace: str) -> asyncio.Semaphore:
         return self._namespaces.setdefault(namespace, asyncio.Semaphore(LARGE_PER_NAMESPACE))

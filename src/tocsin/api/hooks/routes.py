@@ -75,7 +75,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     hooks = context.services.hooks
     scoped = scoped_to_caller(hooks)
     rates = context.rates or RateCounters()
-    bodies = BodyReceiver(context.body_limits.body, context.services.workers.offload)
+    bodies = BodyReceiver(context.body_limits.body, context.services.workers.offload_urgent)
 
     @app.get(
         _PATH,

@@ -29,7 +29,13 @@ from tocsin.api.monitors.healthchecks_render import (
     status_changes_json,
 )
 from tocsin.domain.access.permissions import Action
-from tocsin.domain.errors import CapacityExceeded, Forbidden, InvalidInput, NotFound
+from tocsin.domain.errors import (
+    CapacityExceeded,
+    Forbidden,
+    InvalidInput,
+    NotFound,
+    WorkerFailed,
+)
 from tocsin.domain.instant import SECOND
 from tocsin.domain.monitors.model import REPORTS_KEPT, Health
 from tocsin.services.monitors.healthchecks_api import CheckService
@@ -102,7 +108,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         """Return the fields sent to a route that takes none, and accepts any body."""
         try:
             data = await read_body(request)
-        except (InvalidInput, RequestRejected):
+        except (InvalidInput, RequestRejected, CapacityExceeded, WorkerFailed):
             return {}
         return data if isinstance(data, dict) else {}
 

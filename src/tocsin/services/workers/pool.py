@@ -3,7 +3,7 @@
 import asyncio
 import os
 from collections.abc import AsyncIterator, Callable
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from dataclasses import dataclass
 from typing import Protocol, TypeVar
 from weakref import WeakValueDictionary
@@ -26,7 +26,10 @@ T = TypeVar("T")
 MIB = 1_048_576
 
 MAX_WORKERS = 2
-"""A namespace uses one at a time, so a single namespace never makes another wait."""
+"""A namespace uses one at a time, apart from urgent work, so it makes no other wait for long."""
+
+URGENT_WAIT = 2.0
+"""Seconds; well below a webhook sender's timeout, and the time that requests get at shutdown."""
 
 MEMORY_SHARE = 0.8
 """The part of the memory limit at which work is stopped. The rest is for growth between two
@@ -162,7 +165,12 @@ class WorkerPool:
         """
         of_caller = self._queues.setdefault((scope.namespace, scope.actor.name), asyncio.Lock())
         of_namespace = self._queues.setdefault(scope.namespace, asyncio.Lock())
-        async with of_caller, of_namespace, self._slots:
+        async with of_caller, of_namespace, self._use_worker() as turn:
+            yield turn
+
+    @asynccontextmanager
+    async def _use_worker(self) -> AsyncIterator[Turn]:
+        async with self._slots:
             if used_memory(os.getpid()) > self._limits.memory * TRIM_SHARE:
                 await asyncio.to_thread(release_memory)
             turn = Turn(self._take_process(), self._limits)
@@ -185,6 +193,18 @@ class WorkerPool:
         """An ``Offload`` that takes a turn."""
         async with self.turn(scope) as turn:
             return await turn.call(function)
+
+    async def offload_urgent(self, scope: CallerScope, function: Callable[[], T], /) -> T:
+        """An ``Offload`` for short work that must not be lost, and so passes other requests.
+
+        If no worker is free soon, or it fails, a thread does the work and may delay the node.
+        """
+        async with self._queues.setdefault((scope.namespace,), asyncio.Lock()):
+            with suppress(TimeoutError, CapacityExceeded, WorkerFailed):
+                async with asyncio.timeout(URGENT_WAIT) as waiting, self._use_worker() as turn:
+                    waiting.reschedule(None)
+                    return await turn.call(function)
+            return await asyncio.to_thread(function)
 
     def require_memory(self, turn: Turn, more: int) -> None:
         """Raise ``CapacityExceeded`` unless a turn's worker has room to grow by so many bytes."""
