@@ -22,6 +22,7 @@ from tocsin.api.events import routes as route
 from tocsin.api.events.log import TYPES, EventLog, EventSubscription, parse_event_types
 from tocsin.cluster.bus import Bus, CallsStarted, ExecutionsChanged, JobsChanged
 from tocsin.domain.executions.model import ResponseExcerpt, State
+from tocsin.domain.executions.run_context import RunContext
 from tocsin.domain.instant import format_instant
 
 JOB = build.job("report", id="019b5144-0000-7abc-8def-0123456789ab")
@@ -417,6 +418,7 @@ LARGE = replace(SMALL, response=ResponseExcerpt(excerpt="x" * 4_096, truncated=T
         ({"attempts": (SMALL, SMALL)}, False),
         ({"attempts": (build.failed_attempt(1),)}, False),
         ({"input": '"along"'}, False),
+        ({"context": RunContext(params={"name": "x" * 1_000})}, False),
     ],
 )
 def test_a_compacted_execution_renders_the_same_event(

@@ -46,12 +46,19 @@ def compact_execution(execution: Execution) -> Row:
     An execution that is already small is returned unchanged, which avoids a copy.
     """
     attempts = execution.attempts
-    if execution.input is None and (
-        not attempts
-        or (
-            len(attempts) == 1
-            and attempts[0].error is None
-            and ((response := attempts[0].response) is None or len(response.excerpt) <= MAX_EXCERPT)
+    if (
+        execution.input is None
+        and execution.context is None
+        and (
+            not attempts
+            or (
+                len(attempts) == 1
+                and attempts[0].error is None
+                and (
+                    (response := attempts[0].response) is None
+                    or len(response.excerpt) <= MAX_EXCERPT
+                )
+            )
         )
     ):
         return execution
