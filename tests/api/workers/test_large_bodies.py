@@ -8,10 +8,13 @@ import pytest
 
 from tests.api.harness import JOBS
 from tests.api.resources.plans import API, job, send
+from tests.api.runners.commands import lab
 from tocsin.api.http.body import MAX_VALUES
 from tocsin.api.http.workers import MAX_BATCH_ITEM
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.store.port.documents import EncodedJson
+
+__all__ = ["lab"]
 
 LARGE = {"target": {"url": "https://example.com/", "body": "x" * 250_000}}
 
@@ -149,3 +152,10 @@ async def test_a_body_with_many_errors_gets_the_first_hundred(api):
         refused = await api.problems("POST", url, json={"name": "a", "tags": 1, **unknown})
         assert len(refused) == 100
         assert ("field50", "unknown_field") in refused
+
+
+async def test_a_runners_body_with_many_values_is_parsed_by_a_worker(lab, monkeypatch):
+    runner = await lab.runner("db-1")
+    monkeypatch.setattr("tocsin.api.http.body.parse_json", None)
+    report = await runner.post("check", json={"schedules": {"a": {"schedule": [[]] * MAX_VALUES}}})
+    assert "not in force" in report["schedule_errors"][0]["message"]

@@ -95,7 +95,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @public_route()
     async def report_result(token: Token, request: Request) -> Response:
-        data = await read_json(request, MAX_RESULT, remedy="shorten `details`", urgent=True)
+        data = await read_json(request, MAX_RESULT, remedy="shorten `details`")
         result = _read_result(data)
         return _run_status_response(await context.services.deferred.finish(token, result))
 

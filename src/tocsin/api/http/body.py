@@ -13,6 +13,7 @@ from tocsin.api.http.duplicate_keys import reject_duplicate_keys
 from tocsin.api.http.error_responses import RequestRejected
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.json_errors import explain_json_error, locate_decode_error
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.workers.pool import Offload
 
 _CLOSE = {"Connection": "close"}
@@ -63,16 +64,23 @@ async def stream_bytes(request: Request, limit: int, *, remedy: str) -> AsyncIte
 
 
 async def read_json(
-    request: Request, limit: int, *, remedy: str = RAISE_LIMIT, urgent: bool = False
+    request: Request,
+    limit: int,
+    *,
+    remedy: str = RAISE_LIMIT,
+    urgent_for: CallerScope | None = None,
 ) -> Any:
-    """Read and parse a JSON body. An ``urgent`` one, such as a result, never waits for a worker.
+    """Read and parse a JSON body. One that is ``urgent_for`` a caller passes other heavy requests.
 
     Rejects other media types (415), oversized bodies (413), invalid JSON (400) and U+0000, which
     databases cannot store (422).
     """
     _check_media_type(request)
     raw = await read_bytes(request, limit, remedy=remedy)
-    return parse_json(raw) if urgent else await _parse_where_it_fits(request, raw)
+    if urgent_for is None or is_quick_to_parse(raw):
+        return await _parse_where_it_fits(request, raw)
+    offload: Offload = request.app.state.offload_urgent
+    return await offload(urgent_for, partial(_parse_in_worker, raw))
 
 
 def is_quick_to_parse(raw: bytes | bytearray) -> bool:

@@ -28,7 +28,7 @@ from tocsin.domain.runners.command_runs import CommandResult
 from tocsin.domain.runners.model import COMMAND_NAME, MAX_POLL, Runner, RunnerHost
 from tocsin.services.common.validation import validate_input
 from tocsin.services.runners.polls_and_runner_choice import STORE_TIMEOUT
-from tocsin.services.runners.schedules import ScheduleReport
+from tocsin.services.runners.schedules import ScheduleReport, runner_scope
 from tocsin.services.runners.takes_and_results import TakenRun, run_id
 
 log = structlog.stdlib.get_logger("tocsin.api")
@@ -115,7 +115,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
                 runner = await authenticate(request)
         except TimeoutError:
             raise StoreUnavailable("the store did not respond; poll again") from None
-        body = await _read_body(request, _PollIn, MAX_POLL_BODY)
+        body = await _read_body(request, runner, _PollIn, MAX_POLL_BODY)
         if body.get("allow_schedules", runner.allow_schedules) != runner.allow_schedules:
             body["wait"] = 0  # The response informs the runner.
         polling = polls.poll(
@@ -149,7 +149,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def check(request: Request) -> Response:
         received_at = context.now()
         runner = await authenticate(request)
-        body = await _read_body(request, _CheckIn, MAX_POLL_BODY)
+        body = await _read_body(request, runner, _CheckIn, MAX_POLL_BODY)
         report = await schedules.check(runner, body.get("schedules", {}))
         found = {
             "schedule_errors": _errors_json(report),
@@ -164,7 +164,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(f"{PREFIX}/runs/{{ref}}/take", include_in_schema=False)
     @public_route()
     async def take(request: Request) -> Response:
-        runner, body = await authenticate(request), await _read_body(request, _TakeRunIn)
+        runner = await authenticate(request)
+        body = await _read_body(request, runner, _TakeRunIn)
         wait = body.get("wait", 0)
         taking = runs.take(runner, request.path_params["ref"], body["claim"], wait=wait)
         taken = await _cancel_on_disconnect(request, taking)
@@ -173,7 +174,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(f"{PREFIX}/runs/{{ref}}/heartbeat", include_in_schema=False)
     @public_route()
     async def heartbeat(request: Request) -> Response:
-        runner, body = await authenticate(request), await _read_body(request, _ClaimIn)
+        runner = await authenticate(request)
+        body = await _read_body(request, runner, _ClaimIn)
         stop = await runs.heartbeat(runner, request.path_params["ref"], body["claim"])
         return json_response({"cancel": stop})
 
@@ -192,7 +194,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @app.post(f"{PREFIX}/runs/{{ref}}/result", include_in_schema=False)
     @public_route()
     async def result(request: Request) -> Response:
-        runner, body = await authenticate(request), await _read_body(request, _ResultIn)
+        runner = await authenticate(request)
+        body = await _read_body(request, runner, _ResultIn)
         report = convert(body, CommandResult)
         await runs.finish(runner, request.path_params["ref"], body["claim"], report)
         return json_response({})
@@ -222,8 +225,9 @@ def _errors_json(report: ScheduleReport) -> list[dict[str, str]]:
     ]
 
 
-async def _read_body(request: Request, schema: type[T], limit: int = MAX_BODY) -> T:
-    return validate_input(schema, await read_json(request, limit, urgent=True))
+async def _read_body(request: Request, runner: Runner, schema: type[T], limit: int = MAX_BODY) -> T:
+    data = await read_json(request, limit, urgent_for=runner_scope(runner, None))
+    return validate_input(schema, data)
 
 
 async def _cancel_on_disconnect(request: Request, work: Coroutine[Any, Any, T]) -> T:

@@ -99,7 +99,7 @@ class ScheduleService:
 
         Beside nodes that cannot read a retired job, ``may_delete`` deletes it, as those nodes do.
         """
-        jobs = self._jobs.with_scope(_runner_scope(runner, address))
+        jobs = self._jobs.with_scope(runner_scope(runner, address))
         report, changed = await self._compare(runner, schedules)
         if retire and runner.allow_schedules:
             names = {managed_job_name(runner.name, command) for command in schedules}
@@ -165,7 +165,7 @@ class ScheduleService:
             remedy = f"an admin can allow them: tocsin runners allow-schedules {runner.name}"
             report.refuse("", Forbidden(f"this runner's schedules are not in force; {remedy}"))
             return report, {}
-        scope = _runner_scope(runner, None)
+        scope = runner_scope(runner, None)
         drafted = self._draft(scope).with_scope(scope)
         names = {managed_job_name(runner.name, command) for command in schedules}
         stored = await drafted.find_by_refs(sorted(names))
@@ -193,7 +193,8 @@ class ScheduleService:
         return report, changed
 
 
-def _runner_scope(runner: Runner, address: str | None) -> CallerScope:
+def runner_scope(runner: Runner, address: str | None) -> CallerScope:
+    """Return the caller that a runner's request counts as."""
     actor = Actor(type="runner", name=runner.name)
     return CallerScope(namespace=runner.namespace, actor=actor, address=address)
 
