@@ -268,7 +268,12 @@ def phases(
     def large_metadata() -> Sequence[Request]:
         described = jobs(1_000, "0-described", metadata={"a": [[]] * 5_400})
         return [
-            _request("the largest metadata", "PUT", "/jobs:batch", {"jobs": described}),
+            *(
+                _request(
+                    "the largest metadata", "PUT", "/jobs:batch", {"jobs": described[at : at + 100]}
+                )
+                for at in range(0, len(described), 100)
+            ),
             *[_request("the largest metadata", "GET", "/jobs?limit=1000")] * 3,
         ]
 

@@ -154,12 +154,13 @@ async def test_a_delivery_does_not_wait_for_long_requests(monkeypatch, busy):
 
 async def test_slow_senders_do_not_hold_up_another_namespace(api, monkeypatch):
     async def slow():
+        started.release()
         yield b" " * 2 * MB
         await finish.wait()
         yield b"{}"
 
     monkeypatch.setattr("tocsin.api.hooks.bodies.LARGE_TIMEOUT", 3_600)
-    urls, finish = [], asyncio.Event()
+    urls, started, finish = [], asyncio.Semaphore(0), asyncio.Event()
     for name in ("slow", "other"):
         headers = {"Tocsin-Namespace": name}
         job = {"target": {"log": "x"}, "params": PARAMS}
@@ -170,6 +171,8 @@ async def test_slow_senders_do_not_hold_up_another_namespace(api, monkeypatch):
     senders = asyncio.gather(*(call(api, urls[0], content=slow()) for _ in range(4)))
     try:
         async with asyncio.timeout(30):
+            for _ in range(4):
+                await started.acquire()
             assert (await call(api, urls[1], content=stream(2)))["result"] == "accepted"
     finally:
         finish.set()

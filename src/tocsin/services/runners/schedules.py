@@ -21,6 +21,7 @@ from tocsin.domain.errors import (
 from tocsin.domain.formats import FILE_PAUSE, RETIREMENT
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.runners.model import Runner
+from tocsin.pacing import Pacer
 from tocsin.services.common.inventories import compare_inventory
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.upgrade_guard import UpgradeGuard
@@ -172,8 +173,9 @@ class ScheduleService:
         siblings = names - {
             job.name for job in stored.values() if not may_maintain(runner.name, job)
         }
-        guard = await self._load_guard()
+        guard, pacer = await self._load_guard(), Pacer()
         for command, fields in schedules.items():
+            await pacer.pause_if_due()
             try:
                 if fields.get("paused"):
                     guard.require([FILE_PAUSE])
@@ -182,6 +184,7 @@ class ScheduleService:
                 report.refuse(command, error)
         outcomes = await JobUpserter(drafted).put(list(definitions.values()))
         for command, outcome in zip(definitions, outcomes, strict=True):
+            await pacer.pause_if_due()
             if isinstance(outcome, UpsertedJob):
                 report.descriptions[command] = outcome.job.spec.schedule.describe()
                 if outcome.result is not Result.UNCHANGED:
