@@ -1,6 +1,7 @@
 """Schema validation of parsed JSON, with readable errors."""
 
 from collections.abc import Callable, Mapping, Sequence
+from copy import copy
 from difflib import get_close_matches
 from functools import cache
 from itertools import islice
@@ -126,27 +127,26 @@ def validate_partial(
     problems = [to_field_problem(one, schema, read_only) for one in found[:MAX_PROBLEMS]]
     if not isinstance(data, dict) or len(found) > MAX_PROBLEMS:
         raise InvalidInput(problems)
-    rest = _copy_nested(data, depth=3)
+    rest = dict(data)
     for one in found:
-        _remove_invalid(rest, [part for part in one["loc"] if part != "[key]"], fallbacks)
+        _remove_invalid(rest, data, [part for part in one["loc"] if part != "[key]"], fallbacks)
     try:
         return _adapter(schema).validator.validate_python(rest), problems
     except ValidationError:
         raise InvalidInput(problems) from None
 
 
-def _copy_nested(value: Any, *, depth: int) -> Any:
-    if depth and isinstance(value, dict):
-        return {name: _copy_nested(part, depth=depth - 1) for name, part in value.items()}
-    if depth and isinstance(value, list):
-        return [_copy_nested(part, depth=depth - 1) for part in value]
-    return value
-
-
 def _remove_invalid(
-    value: Any, path: Sequence[str | int], fallbacks: Mapping[tuple[str, ...], object]
+    value: Any,
+    original: Any,
+    path: Sequence[str | int],
+    fallbacks: Mapping[tuple[str, ...], object],
 ) -> None:
+    """Change a shallow copy of ``original``, and copy only what lies on the path."""
     for part in path[:-1]:
+        original = original[part]
+        if value[part] is original:
+            value[part] = copy(original)
         value = value[part]
     field_path = tuple("*" if isinstance(part, int) else part for part in path)
     if field_path in fallbacks:
