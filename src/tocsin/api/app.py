@@ -171,8 +171,7 @@ def create_api(context: ApiContext) -> FastAPI:
     )
     app.router.route_class = LazyRoute
     app.state.authenticator = context.authenticator
-    app.state.offload = context.services.workers.offload
-    app.state.offload_urgent = context.services.workers.offload_urgent
+    app.state.workers = context.services.workers
     app.state.public_url = context.public_url
     app.add_middleware(DirectRouteMiddleware, routes=lambda: direct_routes(app))
     app.add_middleware(HeadMiddleware)

@@ -46,23 +46,13 @@ def compact_execution(execution: Execution) -> Row:
     An execution that is already small is returned unchanged, which avoids a copy.
     """
     attempts = execution.attempts
-    if (
-        execution.input is None
-        and execution.context is None
-        and (
-            not attempts
-            or (
-                len(attempts) == 1
-                and attempts[0].error is None
-                and (
-                    (response := attempts[0].response) is None
-                    or len(response.excerpt) <= MAX_EXCERPT
-                )
-            )
-        )
-    ):
-        return execution
-    return _extract_event_fields(execution)
+    if execution.input is not None or execution.context is not None or len(attempts) > 1:
+        return _extract_event_fields(execution)
+    if attempts:
+        error, response = attempts[0].error, attempts[0].response
+        if error is not None or (response is not None and len(response.excerpt) > MAX_EXCERPT):
+            return _extract_event_fields(execution)
+    return execution
 
 
 def _extract_event_fields(execution: Execution) -> tuple[Any, ...]:

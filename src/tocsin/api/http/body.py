@@ -14,7 +14,7 @@ from tocsin.api.http.error_responses import RequestRejected
 from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.json_errors import explain_json_error, locate_decode_error
 from tocsin.services.common.scope import CallerScope
-from tocsin.services.workers.pool import Offload
+from tocsin.services.workers.pool import WorkerPool
 
 _CLOSE = {"Connection": "close"}
 RAISE_LIMIT = "split it, or raise the server's limit (TOCSIN_MAX_BODY, TOCSIN_MAX_BATCH_BODY)"
@@ -77,10 +77,7 @@ async def read_json(
     """
     _check_media_type(request)
     raw = await read_bytes(request, limit, remedy=remedy)
-    if urgent_for is None or is_quick_to_parse(raw):
-        return await _parse_where_it_fits(request, raw)
-    offload: Offload = request.app.state.offload_urgent
-    return await offload(urgent_for, partial(_parse_in_worker, raw))
+    return await _parse_where_it_fits(request, raw, urgent_for)
 
 
 def is_quick_to_parse(raw: bytes | bytearray) -> bool:
@@ -90,11 +87,14 @@ def is_quick_to_parse(raw: bytes | bytearray) -> bool:
     return len(raw) <= SMALL_BODY and sum(map(raw.count, (b",", b"[", b"{"))) <= MAX_VALUES
 
 
-async def _parse_where_it_fits(request: Request, raw: bytes) -> Any:
-    if is_quick_to_parse(raw) or not has_caller(request):
+async def _parse_where_it_fits(
+    request: Request, raw: bytes, urgent_for: CallerScope | None = None
+) -> Any:
+    if is_quick_to_parse(raw) or not (urgent_for or has_caller(request)):
         return parse_json(raw)
-    offload: Offload = request.app.state.offload
-    return await offload(get_caller_scope(request), partial(_parse_in_worker, raw))
+    workers: WorkerPool = request.app.state.workers
+    offload = workers.offload_urgent if urgent_for else workers.offload
+    return await offload(urgent_for or get_caller_scope(request), partial(_parse_in_worker, raw))
 
 
 def _parse_in_worker(raw: bytes) -> Any:

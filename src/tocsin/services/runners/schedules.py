@@ -21,7 +21,7 @@ from tocsin.domain.errors import (
 from tocsin.domain.formats import FILE_PAUSE, RETIREMENT
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.runners.model import Runner
-from tocsin.pacing import Pacer
+from tocsin.pacing import cooperatively
 from tocsin.services.common.inventories import compare_inventory
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.common.upgrade_guard import UpgradeGuard
@@ -173,9 +173,8 @@ class ScheduleService:
         siblings = names - {
             job.name for job in stored.values() if not may_maintain(runner.name, job)
         }
-        guard, pacer = await self._load_guard(), Pacer()
-        for command, fields in schedules.items():
-            await pacer.pause_if_due()
+        guard = await self._load_guard()
+        async for command, fields in cooperatively(schedules.items()):
             try:
                 if fields.get("paused"):
                     guard.require([FILE_PAUSE])
@@ -183,8 +182,7 @@ class ScheduleService:
             except InvalidInput as error:
                 report.refuse(command, error)
         outcomes = await JobUpserter(drafted).put(list(definitions.values()))
-        for command, outcome in zip(definitions, outcomes, strict=True):
-            await pacer.pause_if_due()
+        async for command, outcome in cooperatively(zip(definitions, outcomes, strict=True)):
             if isinstance(outcome, UpsertedJob):
                 report.descriptions[command] = outcome.job.spec.schedule.describe()
                 if outcome.result is not Result.UNCHANGED:

@@ -84,7 +84,7 @@ class DefinitionBudget:
                 self.passed_over.add(row[0])
             total += unread_size(row)
         rows = [row for row in executions if row[0] not in self.passed_over]
-        return complete_rows(self._conn, rows)
+        return complete_rows(self._conn, rows) if turns else rows
 
     def reserve_body(self, execution: Row) -> bool:
         """Make room for the body of an execution's row; return ``False`` if the run must wait."""
