@@ -252,6 +252,24 @@ def phases(
             *[_request("while they start", "GET", "/jobs/delivered")] * 200,
         ]
 
+    def long_queues() -> Sequence[Request]:
+        params = {f"p{number}": {"default": ""} for number in range(20)}
+        job = {"target": {"url": url}, "params": params, "pool": "full", "overlap": "queue"}
+        longest = {"params": dict.fromkeys(params, "\N{BELL}" * 1_000)}
+        edits = ({"overlap": "allow"}, {"pool": "also-full"}, {"overlap": "queue"})
+        return [
+            _request("closed", "PUT", "/pools/full", {"concurrency": 0}),
+            _request("closed", "PUT", "/pools/also-full", {"concurrency": 0}),
+            _request("in a pool", "PUT", "/jobs/queued", job),
+            *(
+                _request("a long queue", "POST", "/jobs/queued/trigger", body)
+                for body in [longest, {}] * int(5_000 * scale)
+            ),
+            *(_request("a long queue", "PATCH", "/jobs/queued", edit) for edit in edits),
+            _request("a long queue", "POST", "/jobs/queued/pause"),
+            _request("a long queue", "DELETE", "/jobs/queued"),
+        ]
+
     def runner_files() -> Sequence[Request]:
         runner = {"name": f"host-{now_ms()}", "allow_schedules": True}
         key = fetch(_request("with schedules", "POST", "/runners", runner))["key"]
@@ -354,6 +372,7 @@ def phases(
     yield "keywords", keywords
     yield "large triggers", large_triggers
     yield "deliveries", deliveries
+    yield "long queues", long_queues
     yield "runner files", runner_files
     yield "large metadata", large_metadata
     yield "many attempts", many_attempts

@@ -51,6 +51,7 @@ from tocsin.engine.maintenance.retention import (
     repeat_until_done,
 )
 from tocsin.engine.maintenance.stalled_batches import STALLED_AFTER, BatchResumer
+from tocsin.engine.maintenance.stalled_changes import ChangeResumer
 from tocsin.engine.maintenance.upcoming_fires import FireForecaster, ForecastListener
 from tocsin.engine.maintenance.zone_rules import ZoneRulesSync
 from tocsin.engine.maintenance_poller import WorkPoller
@@ -213,6 +214,7 @@ class Engine:
         self.deferred_timeouts = DeferredTimeouts(store=store, clock=clock, bus=bus)
         self.backfills = BackfillStarter(store=store, clock=clock, bus=bus)
         self.batches = BatchResumer(store=store)
+        self.changes = ChangeResumer(store=store, now=clock.now, bus=bus)
         self.dependencies = DependencyChecker(
             store=store, clock=clock, bus=bus, meter=meter, wake=self.poller.wake
         )
@@ -304,6 +306,12 @@ class Engine:
                 interval=STALLED_AFTER,
                 has_work=self.batches.has_work,
                 step=self.batches.step,
+            ),
+            MaintenanceTask(
+                name="changes",
+                interval=STALLED_AFTER,
+                has_work=self.changes.has_work,
+                step=self.changes.step,
             ),
             MaintenanceTask(
                 name="retention",

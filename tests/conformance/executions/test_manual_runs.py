@@ -91,7 +91,7 @@ async def test_a_trigger_does_not_move_the_next_fire(store: Store) -> None:
 
 
 async def test_admission_sees_the_job_as_it_is(store: Store) -> None:
-    of, _ = await running_job(store, Overlap.ALLOW)
+    of, _ = await running_job(store, Overlap.SKIP)
     witness = Witness()
     await store.add_execution(triggered(of, NOW + 1), admit=witness, now=NOW + 1)
     assert witness.saw == [(of, LiveCounts(running=1))]

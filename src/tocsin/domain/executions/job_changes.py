@@ -1,9 +1,9 @@
-"""The effect of an edit on a job's waiting executions.
+"""The effect of a pause or an edit on a job's waiting executions.
 
 An execution waits if it is pending, for whatever reason, or if no runner has taken it yet.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from msgspec.structs import replace
 
@@ -24,75 +24,134 @@ from tocsin.domain.executions.model import (
 )
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, Overlap
+from tocsin.domain.value import Value
 
 
-def affects_waiting(old: JobSpec, new: JobSpec) -> bool:
+class Revision(Value, frozen=True, kw_only=True):
+    """What a change of a job does to the executions of its earlier versions, oldest first."""
+
+    version: int
+    """The job's version after the change."""
+    cancel: Reason | None = None
+    cancel_before: int = 0
+    """Why waiting executions are cancelled, and the first version that this spares."""
+    edited: bool = False
     """Whether an edit changes more than what a waiting execution reads when it starts."""
-    return (
-        (old.schedule, old.delivery, old.params) != (new.schedule, new.delivery, new.params)
-        or old.execution_overlap is not new.execution_overlap
-        or new.retry.max_attempts < old.retry.max_attempts
-        or type(old.target) is not type(new.target)
+    new_overlap: bool = False
+    new_pool: bool = False
+    new_target_kind: bool = False
+    now_at_most_once: bool = False
+    after: str | None = None
+    """The id of the last execution that the change has reached."""
+    ahead: LiveCounts = LiveCounts()
+    """The started executions, and the waiting ones that the new overlap policy has kept."""
+    newest: str | None = None
+    """The id of the last one that ``replace`` has kept, which a later one replaces in turn."""
+
+    @property
+    def has_effect(self) -> bool:
+        """Whether any execution can be affected."""
+        return self.edited or self.new_pool or self.cancel is not None
+
+    def combine(self, earlier: "Revision") -> "Revision":
+        """Add the effects of an earlier change that has not reached every execution yet."""
+        cancelling = earlier if self.cancel is None else self
+        return replace(
+            self,
+            cancel=cancelling.cancel,
+            cancel_before=cancelling.cancel_before,
+            edited=self.edited or earlier.edited,
+            new_overlap=self.new_overlap or earlier.new_overlap,
+            new_pool=self.new_pool or earlier.new_pool,
+            new_target_kind=self.new_target_kind or earlier.new_target_kind,
+            now_at_most_once=self.now_at_most_once or earlier.now_at_most_once,
+        )
+
+
+def plan_revision(old: JobSpec | None, job: Job, cancel: Reason | None = None) -> Revision:
+    """Compare a job with its ``old`` definition, which is ``None`` if it was unreadable."""
+    new = job.spec
+    revision = Revision(
+        version=job.version,
+        cancel=cancel,
+        cancel_before=job.version,
+        new_pool=old is None or old.pool != new.pool,
+    )
+    if old is None or cancel is not None:
+        return revision
+    new_overlap = old.execution_overlap is not new.execution_overlap
+    new_target_kind = type(old.target) is not type(new.target)
+    return replace(
+        revision,
+        edited=(
+            (old.schedule, old.delivery, old.params) != (new.schedule, new.delivery, new.params)
+            or new.retry.max_attempts < old.retry.max_attempts
+            or new_overlap
+            or new_target_kind
+        ),
+        new_overlap=new_overlap,
+        new_target_kind=new_target_kind,
+        now_at_most_once=new.delivery is DeliveryMode.AT_MOST_ONCE and old.delivery != new.delivery,
     )
 
 
 def revise_waiting(
-    old: JobSpec, job: Job, waiting: Sequence[Execution], *, running: int, now: Millis
-) -> list[Execution]:
-    """Return the waiting executions that an edit changes, in their new state.
+    revision: Revision, job: Job, waiting: Sequence[Execution], now: Millis
+) -> tuple[list[Execution], Revision]:
+    """Apply an edit to the next waiting executions, which are ordered by id.
 
-    ``waiting`` is ordered by id, and ``running`` counts the job's other unfinished executions.
+    Returns those that it changes, in their new state, and the revision for the following ones.
     """
-    revised = [_revise_execution(old, job, one, now) for one in waiting]
-    if job.spec.execution_overlap is not old.execution_overlap:
+    revised = [_revise_execution(revision, job, one, now) for one in waiting]
+    if revision.new_overlap:
         live = [one for one in revised if one.live and not one.awaits_parents]
-        admitted = {one.id: one for one in _apply_overlap(job.spec, live, running, now)}
+        admitted, revision = _apply_overlap(revision, job.spec, live, now)
         revised = [admitted.get(one.id, one) for one in revised]
-    return [after for before, after in zip(waiting, revised, strict=True) if after != before]
+    changed = [after for before, after in zip(waiting, revised, strict=True) if after != before]
+    return changed, revision
 
 
-def _revise_execution(old: JobSpec, job: Job, execution: Execution, now: Millis) -> Execution:
-    new = job.spec
+def _revise_execution(revision: Revision, job: Job, execution: Execution, now: Millis) -> Execution:
     if (reason := cancellation_reason(execution, job)) is not None:
         return close_execution(execution, State.CANCELLED, reason, now)
-    now_at_most_once = new.delivery is DeliveryMode.AT_MOST_ONCE and old.delivery != new.delivery
-    used_up = count_attempts_used(execution.attempts) >= new.retry.max_attempts
-    if execution.attempts and (used_up or now_at_most_once):
+    used_up = count_attempts_used(execution.attempts) >= job.spec.retry.max_attempts
+    if execution.attempts and (used_up or revision.now_at_most_once):
         return close_execution(execution, State.FAILED, None, now)
-    if execution.deferred and type(old.target) is not type(new.target):
+    if execution.deferred and revision.new_target_kind:
         return mark_pending(execution, now)  # No runner will take it.
     return execution
 
 
 def _apply_overlap(
-    spec: JobSpec, waiting: Sequence[Execution], running: int, now: Millis
-) -> Iterator[Execution]:
+    revision: Revision, spec: JobSpec, waiting: Sequence[Execution], now: Millis
+) -> tuple[dict[str, Execution], Revision]:
     """Apply a new overlap policy to waiting executions as if they arrived now, in order.
 
     The edit aborts no call, and drops neither a manual retry nor a run that has made an attempt.
     These queue instead.
     """
-    overlap = spec.execution_overlap
+    overlap, live = spec.execution_overlap, revision.ahead
     droppable = [one.id for one in waiting if is_droppable(one)]
-    replaced = set(droppable[:-1] if overlap is Overlap.REPLACE else ())
+    newest = droppable[-1] if droppable and overlap is Overlap.REPLACE else None
+    replaced = set(droppable[:-1] if newest else ())
     skippable = set(droppable)
-    queued = triggered = 0
+    admitted = {}
     for one in waiting:
-        live = LiveCounts(running=running, queued=queued, triggered=triggered)
         scheduled = is_for_scheduled_time(one, spec)
         decision = apply_overlap_policy(overlap, live, scheduled=scheduled)
         if one.id in replaced:
-            yield close_execution(one, State.CANCELLED, Reason.REPLACED, now)
+            admitted[one.id] = close_execution(one, State.CANCELLED, Reason.REPLACED, now)
         elif one.id in skippable and decision.state is State.SKIPPED:
-            yield close_execution(one, State.SKIPPED, decision.reason, now)
+            admitted[one.id] = close_execution(one, State.SKIPPED, decision.reason, now)
         elif overlap is Overlap.ALLOW:
             waits = spec.applied_overlap is Overlap.QUEUE and count_free_places(live) <= 0
-            running += 1
-            yield replace(one, queued=waits and one.queued)
-        elif running:
-            queued += 1
-            triggered += not scheduled
-            yield replace(mark_pending(one, one.available_at or now), queued=True, exact=True)
+            live = replace(live, running=live.running + 1)
+            admitted[one.id] = replace(one, queued=waits and one.queued)
+        elif live.running:
+            live = replace(live, queued=live.queued + 1, triggered=live.triggered + (not scheduled))
+            pending = mark_pending(one, one.available_at or now)
+            admitted[one.id] = replace(pending, queued=True, exact=True)
         else:
-            running += 1
-            yield replace(one, queued=False, exact=True)
+            live = replace(live, running=1)
+            admitted[one.id] = replace(one, queued=False, exact=True)
+    return admitted, replace(revision, ahead=live, newest=newest)

@@ -1,6 +1,6 @@
 """Warnings about the periods that a user's action repeats, cancels or leaves undone."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from contextlib import suppress
 
 from tocsin.domain.executions.model import Execution
@@ -45,16 +45,21 @@ def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]
     return [f"this run does not do {_name(job, undone)}, which needs a repair"]
 
 
+def find_dropped(ended: Sequence[Execution], now: Millis) -> set[Millis]:
+    """Return the periods of the due runs among those that a change has ended."""
+    return {run.logical_time for run in ended if run.fire_time <= now}
+
+
 def warn_of_change(
-    before: JobView, after: JobView, ended: Sequence[Execution], now: Millis
+    before: JobView, after: JobView, dropped: Collection[Millis], now: Millis
 ) -> list[str]:
-    """Warn about a pause, skip or edit. ``ended`` are the runs that it has cancelled."""
+    """Warn about a pause, skip or edit, given the result of ``find_dropped``."""
     job, found = after.job, []
     if job.status not in {JobStatus.ACTIVE, JobStatus.PAUSED, JobStatus.COMPLETED}:
         return []
     with suppress(ValueError):  # An unknown time zone must not fail a stored change.
-        if due := [run.logical_time for run in ended if run.fire_time <= now]:
-            found.append(f"this drops {_name(job, due)}, which had not run yet")
+        if dropped:
+            found.append(f"this drops {_name(job, dropped)}, which had not run yet")
         skipped, last = job.skipped_fire_at, after.last_execution
         if skipped and skipped != before.job.skipped_fire_at and last is not None and last.live:
             found.append(
@@ -95,7 +100,7 @@ def _warn_of_new_time(old: Job, after: JobView, now: Millis) -> list[str]:
     return []
 
 
-def _name(job: Job, times: Sequence[Millis]) -> str:
+def _name(job: Job, times: Collection[Millis]) -> str:
     earlier = len(set(times)) - 1
     return f"the period {_format(job, max(times))}" + (f" and {earlier:,} more" if earlier else "")
 

@@ -1,19 +1,21 @@
 """Storing planned changes of jobs, with their audit entries and events."""
 
-from collections.abc import Callable, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
+from contextlib import suppress
 from typing import Any, Protocol
 
 from msgspec import structs
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.errors import StoreError
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis, format_optional
 from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job, JobStatus, Json
-from tocsin.domain.periods.warnings import warn_of_change
+from tocsin.domain.periods.warnings import find_dropped, warn_of_change
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
@@ -47,6 +49,7 @@ class JobWriter(AuditedService[WriterStore]):
         """Store a job change; return ``None`` if a user or the engine changed the job first."""
         if change is None:
             await self._record_note(action, _audit_subject(view.job))
+            await self._finish_change(view.job.id)  # The same request may have been interrupted.
             return view
         reviewer = IndirectChanges.of(self)
         indirect = await reviewer.review_edit(view.job, change.job, self._namespace_limits)
@@ -80,7 +83,11 @@ class JobWriter(AuditedService[WriterStore]):
         self._publish_change(stored, ended)
         await indirect.save_rest(self._store)
         after = lifecycle.view_after_change(view, stored, ended)
-        return structs.replace(after, warnings=warn_of_change(view, after, ended, now))
+        dropped = find_dropped(ended, now)
+        async for ended in self._continue_change(view.job.id):
+            after = lifecycle.view_after_change(after, stored, ended)
+            dropped |= find_dropped(ended, now)
+        return structs.replace(after, warnings=warn_of_change(view, after, dropped, now))
 
     async def delete_with_runner(
         self, runner: str, views: Sequence[JobView], changes: Sequence[JobChange], entry: AuditEntry
@@ -95,6 +102,20 @@ class JobWriter(AuditedService[WriterStore]):
         )
         for change in changes:
             self._publish_change(change, ended[change.job.id])
+        for change in changes:
+            await self._finish_change(change.job.id)
+
+    async def _continue_change(self, job_id: str) -> AsyncIterator[Sequence[Execution]]:
+        """Take the remaining steps of a stored change, and yield the executions that each ends."""
+        with suppress(StoreError):  # The change must not seem refused. The engine does the rest.
+            while (ended := await self._store.continue_change(job_id, now=self._now())) is not None:
+                if ended:
+                    self._bus.publish(ExecutionsChanged(executions=ended))
+                    yield ended
+
+    async def _finish_change(self, job_id: str) -> None:
+        async for _ in self._continue_change(job_id):
+            pass
 
     def _audit_entry(self, old: Job, new: Job, action: str) -> AuditEntry:
         before: Json

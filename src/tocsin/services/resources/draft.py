@@ -135,6 +135,7 @@ class DraftStore:
         self.list_scheduled_jobs = store.list_scheduled_jobs
         self.list_transitions = store.list_transitions
         self.load_report_body = store.load_report_body
+        self.list_unfinished_changes = store.list_unfinished_changes
         self.list_unfinished_batches = store.list_unfinished_batches
         self.finish_batch = store.finish_batch
         self.measure_documents = store.measure_documents
@@ -335,6 +336,10 @@ class DraftStore:
         self._jobs[before.name] = job
         self._write_job(job)
         return ()
+
+    async def continue_change(self, job_id: str, *, now: Millis) -> Sequence[Execution] | None:  # noqa: ARG002
+        """Do nothing, because a draft has no executions."""
+        return None
 
     async def _grow(self, limits: StorageLimits, jobs: int, size: int) -> CapacityExceeded | None:
         if not self._usage:

@@ -15,6 +15,7 @@ from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.port.page import Cursor, Page
 
 AdmissionCheck: TypeAlias = Callable[[Job, LiveCounts], OverlapDecision]
+"""Decides how a new execution starts. The counts are zero if the job's runs may overlap."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -271,11 +271,24 @@ class JobStore(Protocol):
         claimed ones are left to their nodes. A concurrent ``defer_attempts`` commits first, or sees
         the change. Without it, ``revise_waiting`` decides what the new definition does to the same
         executions. ``closing`` holds finished executions to insert if absent. A deleted job becomes
-        a tombstone and frees its name.
+        a tombstone and frees its name. Of hundreds of executions, only the oldest are changed at
+        once: see ``continue_change``.
 
         Returns the ended executions, or ``None`` if a condition failed. Raises ``InvalidInput`` if
         the name is taken (field ``name``, code ``name_taken``), and ``CapacityExceeded`` if the
         ``bytes`` limit would be exceeded.
+        """
+
+    async def continue_change(self, job_id: str, *, now: Millis) -> Sequence[Execution] | None:
+        """Apply a job's stored change to its next waiting executions, and return the ended ones.
+
+        Returns ``None`` once it has reached them all, which is usually at once.
+        """
+
+    async def list_unfinished_changes(self) -> Mapping[str, str]:
+        """Return the ids of the jobs that need ``continue_change``.
+
+        Each has a value that changes with every step.
         """
 
     async def list_ended_pauses(self, *, now: Millis, limit: int) -> Sequence[tuple[str, str]]:

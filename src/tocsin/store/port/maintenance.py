@@ -56,6 +56,8 @@ class PendingWork:
     """Whether executions are claimed by a node that is no longer registered."""
     unfinished_batches: bool = False
     """Whether ``list_unfinished_batches`` would return any."""
+    unfinished_changes: bool = False
+    """Likewise for ``list_unfinished_changes``."""
     documents: int = 0
     """A number that changes whenever a document changes."""
     secrets: int = 0

@@ -8,6 +8,7 @@ from sqlalchemy import Connection, Select, bindparam, delete, select, text, upda
 
 from tocsin.domain.calendars.edits import edit_job, edit_monitor, edit_schedule, find_postponed_run
 from tocsin.domain.errors import Conflict, StoreCorrupt
+from tocsin.domain.executions.job_changes import plan_revision
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_text
@@ -27,7 +28,7 @@ from tocsin.store.sql.common.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.executions.finished_runs import record_outcomes
-from tocsin.store.sql.executions.job_changes import revise_waiting_executions
+from tocsin.store.sql.executions.job_changes import begin_revision
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import READ_JOB
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs, timers
@@ -130,7 +131,7 @@ def _update_jobs(
             job, timer = edit_job(old, fires.get(old.id), days, now, edited_at=edited_at)
             edited.append(job.id)
             if job.id in unfinished:
-                ended += revise_waiting_executions(conn, tx.statements, job, old.spec, now)
+                ended += begin_revision(tx, job, plan_revision(old.spec, job), now)
             if job.spec.target.uses_since:  # Copying the days for every job would cost too much.
                 add_past_schedule(conn, job, old.spec.schedule, now)
             rows.append(_changed_columns(job))

@@ -44,6 +44,7 @@ from tocsin.store.sql.dependencies.work import note_waiting_run
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.since_windows import bind_claims, find_windowed
 from tocsin.store.sql.executions.unfinished import (
+    MAX_REPLACED,
     existing_execution_ids,
     load_planned_fire_times,
     lock_unfinished_executions,
@@ -409,7 +410,7 @@ class ClaimTransaction:
         """
         job_id, now = plan.job_id, self._request.now
         self._replaced_jobs.add(job_id)
-        unfinished = lock_unfinished_executions(self._conn, job_id)
+        unfinished, _, more = lock_unfinished_executions(self._conn, job_id, MAX_REPLACED)
         live = [
             taken.execution if (taken := self._taken.pop(one.id, None)) is not None else one
             for one in filter(is_replaceable, unfinished)
@@ -418,7 +419,7 @@ class ClaimTransaction:
             self._inherited_places[job_id] = place
         cancelled = write_cancellations(self._conn, live, Reason.REPLACED, now)
         self._closed += [one for one in cancelled if not one.live]
-        if len(live) == len(unfinished) and not any(one.live for one in cancelled):
+        if not (more or len(live) < len(unfinished) or any(one.live for one in cancelled)):
             return plan
         queued = (
             replace(row, state=State.PENDING, owner=None, queued=True) if row.live else row

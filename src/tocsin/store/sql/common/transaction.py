@@ -135,6 +135,8 @@ class Transaction:
     dependencies: DependencyWork | None = None
     counter_changes: Counter[str] = field(default_factory=Counter)
     """Those of edited jobs. Counter rows are contended, so they are locked after the last job."""
+    revised: int = 0
+    """The size of the executions that changes of jobs have read, which is limited."""
 
     def write_counters(self) -> None:
         """Apply ``counter_changes``."""

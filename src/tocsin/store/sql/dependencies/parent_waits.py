@@ -38,7 +38,11 @@ from tocsin.store.sql.dependencies.tables import job_parents, parent_waits
 from tocsin.store.sql.dependencies.wakeups import make_due
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
-from tocsin.store.sql.executions.unfinished import lock_unfinished_executions, write_cancellations
+from tocsin.store.sql.executions.unfinished import (
+    MAX_REPLACED,
+    lock_unfinished_executions,
+    write_cancellations,
+)
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
 
@@ -300,13 +304,14 @@ class WaitResolver:
     def _replace_runs(self, job_id: str) -> bool:
         """Cancel a job's runs in favour of a newer one; return whether any has yet to end."""
         conn = self._conn
-        others = [one for one in lock_unfinished_executions(conn, job_id) if not one.awaits_parents]
+        unfinished, _, more = lock_unfinished_executions(conn, job_id, MAX_REPLACED)
+        others = [one for one in unfinished if not one.awaits_parents]
         ended = write_cancellations(
             conn, filter(is_replaceable, others), Reason.REPLACED, self._now
         )
         record_outcomes(self._tx, ended)
         self._changes.executions += ended
-        return len(ended) < len(others) or any(one.live for one in ended)
+        return more or len(ended) < len(others) or any(one.live for one in ended)
 
     def _skip(self, run: Execution, decision: Decision) -> Execution:
         record, reason = decision.wait, Reason.NOT_NEEDED

@@ -1,80 +1,176 @@
-"""Applying a pause or an edit to the executions of a job that have not started."""
+"""Applying a pause or an edit to the unfinished executions of a job.
+
+Any number of them can wait, so the transaction of the change reaches only the first. It stores the
+``Revision`` for the rest, which further transactions continue under the lock of the job.
+"""
 
 from collections.abc import Sequence
 
-from sqlalchemy import Connection, bindparam, delete, or_, select, text, update
+import msgspec
+from msgspec.structs import replace
+from sqlalchemy import Connection, bindparam, delete, exists, func, or_, select, text, update
 
-from tocsin.domain.claims.misfire_and_overlap import LiveCounts
 from tocsin.domain.deferred.attempts import Phase
-from tocsin.domain.executions.job_changes import affects_waiting, revise_waiting
-from tocsin.domain.executions.model import Execution, Reason, State
+from tocsin.domain.executions.job_changes import Revision, revise_waiting
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job, JobSpec
+from tocsin.domain.jobs.model import Job
+from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.metadata_keys import (
+    delete_metadata,
+    get_metadata,
+    has_prefix,
+    list_metadata,
+    swap_metadata,
+)
 from tocsin.store.sql.common.rows import execution_from_row
-from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.deferred.rows import load_attempt
+from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.deferred.tables import deferred_attempts
-from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.executions.unfinished import write_cancellations, write_execution_states
-from tocsin.store.sql.pools.entries import delete_entries
+from tocsin.store.sql.executions.descriptions import load_jobs_by_id
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions
+from tocsin.store.sql.executions.unfinished import (
+    LockedRuns,
+    lock_unfinished_executions,
+    write_cancellations,
+    write_execution_states,
+)
+from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.pools.entries import delete_entries, move_to_pool
+
+MAX_REVISED = 500
+"""The size of the executions that one transaction revises: see ``take_rows``."""
+
+_PREFIX = "revision/"
+
+HAS_UNFINISHED_REVISION = exists().where(has_prefix(_PREFIX))
 
 # Prebuilt: building these statements takes longer than running them.
-_UNOWNED = (
-    select(executions)
+_PHASE = (
+    select(deferred_attempts.c.phase)
     .where(
-        executions.c.job_id == bindparam("job_id"),
-        text(LIVE),
-        or_(executions.c.state == State.PENDING.value, executions.c.owner.is_(None)),
+        deferred_attempts.c.execution_id == executions.c.id,
+        deferred_attempts.c.number == executions.c.attempt_count + 1,
     )
+    .scalar_subquery()
+)
+_STARTED = (
+    text(f"{LIVE} AND {CLAIMED}"),
+    or_(executions.c.owner.is_not(None), func.coalesce(_PHASE, "") != Phase.WAITING.value),
+)
+_STARTED_AMONG = select(executions.c.id).where(in_ids(executions.c.id), *_STARTED)
+_COUNT_STARTED = select(func.count()).where(executions.c.job_id == bindparam("job_id"), *_STARTED)
+_LOCK_BY_ID = (
+    select(executions)
+    .where(in_ids(executions.c.id), text(LIVE))
     .order_by(executions.c.id)
     .with_for_update()
 )
+_LOCK_JOB = select(jobs.c.id).where(jobs.c.id == bindparam("job_id")).with_for_update()
 _WITHDRAW = delete(deferred_attempts).where(
     deferred_attempts.c.execution_id == bindparam("of"),
     deferred_attempts.c.number == bindparam("attempt"),
 )
 
 
-def cancel_waiting_executions(
-    conn: Connection, job_id: str, reason: Reason, now: Millis
-) -> Sequence[Execution]:
-    """Cancel a job's pending executions, and those that no worker has accepted yet."""
-    return write_cancellations(conn, lock_waiting_executions(conn, job_id), reason, now)
+def begin_revision(tx: Transaction, job: Job, revision: Revision, now: Millis) -> list[Execution]:
+    """Apply the change of a locked job to its first executions; return those that it ended."""
+    if not revision.has_effect:
+        return []
+    # Otherwise a concurrent hand-over could start a command after this change, and a failure that
+    # is being recorded could open an incident for a deleted job.
+    tx.statements.lock_unfinished(tx.conn, [job.id])
+    locked = _lock_next(tx, job.id, None)
+    if not (locked.runs or locked.more):
+        return []
+    if (earlier := _load_revision(tx.conn, job.id)) is not None:
+        revision = revision.combine(earlier)
+        delete_metadata(tx.conn, _PREFIX + job.id)
+    return _take_step(tx, job, revision, locked, now)
 
 
-def revise_waiting_executions(
-    conn: Connection, statements: Statements, job: Job, old: JobSpec, now: Millis
-) -> Sequence[Execution]:
-    """Apply an edit to a job's waiting executions, and return those that it ended."""
-    if not affects_waiting(old, job.spec):
-        return ()
-    # Otherwise a concurrent hand-over could start to wait under the old definition.
-    statements.lock_unfinished(conn, [job.id])
-    waiting = {one.id: one for one in lock_waiting_executions(conn, job.id)}
-    if not waiting:
-        return ()
-    live = statements.count_unfinished(conn, [job.id]).get(job.id, LiveCounts())
-    running = live.running + live.queued - sum(not one.awaits_parents for one in waiting.values())
-    changed = revise_waiting(old, job, list(waiting.values()), running=running, now=now)
+def continue_revision(tx: Transaction, job_id: str, now: Millis) -> list[Execution]:
+    """Apply a stored revision to the job's next executions; return those that it ended."""
+    conn = tx.conn
+    conn.execute(_LOCK_JOB, {"job_id": job_id})
+    revision = _load_revision(conn, job_id)
+    delete_metadata(conn, _PREFIX + job_id)
+    job = load_jobs_by_id(conn, tx.statements, tx.cache, [job_id]).get(job_id)
+    if revision is None or job is None:  # Claims cancel or postpone the runs of such a job.
+        return []
+    return _take_step(tx, job, revision, _lock_next(tx, job_id, revision.after), now)
+
+
+def has_revision(conn: Connection, job_id: str) -> bool:
+    """Return whether a change of a job has yet to reach some of its executions."""
+    return get_metadata(conn, _PREFIX + job_id) is not None
+
+
+def list_revisions(conn: Connection) -> dict[str, str]:
+    """Implement ``JobStore.list_unfinished_changes``."""
+    return list_metadata(conn, _PREFIX)
+
+
+def lock_waiting_executions(conn: Connection, ids: Sequence[str]) -> list[Execution]:
+    """Lock the given executions; return the pending ones, and those that no worker has accepted."""
+    rows = [row for part in sorted_chunks(ids) for row in conn.execute(_LOCK_BY_ID, {"ids": part})]
+    return _omit_started(conn, [execution_from_row(row) for row in rows])
+
+
+def _load_revision(conn: Connection, job_id: str) -> Revision | None:
+    stored = get_metadata(conn, _PREFIX + job_id)
+    return None if stored is None else msgspec.json.decode(stored, type=Revision)
+
+
+def _lock_next(tx: Transaction, job_id: str, after: str | None) -> LockedRuns:
+    room = max(0, MAX_REVISED - tx.revised)
+    locked = lock_unfinished_executions(tx.conn, job_id, room, after=after)
+    tx.revised += locked.size
+    return locked
+
+
+def _take_step(
+    tx: Transaction, job: Job, revision: Revision, locked: LockedRuns, now: Millis
+) -> list[Execution]:
+    conn, ended = tx.conn, []
+    runs = [run for run in locked.runs if run.job_version < revision.version]
+    if revision.new_pool:
+        runs = move_to_pool(conn, job, runs, now)
+    waiting = _omit_started(conn, runs)
+    if revision.cancel is not None:
+        cancelled = [run for run in waiting if run.job_version < revision.cancel_before]
+        waiting = [run for run in waiting if run.job_version >= revision.cancel_before]
+        ended = write_cancellations(conn, cancelled, revision.cancel, now)
+    if revision.edited and waiting:
+        changed, revision = _apply_edit(conn, job, revision, waiting, now)
+        ended += [run for run in changed if not run.live]
+    if locked.more:
+        revision = replace(revision, after=locked.runs[-1].id) if locked.runs else revision
+        swap_metadata(conn, _PREFIX + job.id, msgspec.json.encode(revision).decode())
+    return ended
+
+
+def _apply_edit(
+    conn: Connection, job: Job, revision: Revision, waiting: list[Execution], now: Millis
+) -> tuple[list[Execution], Revision]:
+    if revision.new_overlap and not revision.ahead.running:
+        started = conn.execute(_COUNT_STARTED, {"job_id": job.id}).scalar_one()
+        revision = replace(revision, ahead=replace(revision.ahead, running=started))
+    if revision.newest is not None:
+        waiting = lock_waiting_executions(conn, [revision.newest]) + waiting
+    changed, revision = revise_waiting(revision, job, waiting, now)
     write_execution_states(conn, changed)
-    for ids in sorted_chunks(one.id for one in changed if one.live and one.exact):
+    before = {run.id: run for run in waiting}
+    for ids in sorted_chunks(run.id for run in changed if run.exact and not before[run.id].exact):
         conn.execute(update(executions).where(executions.c.id.in_(ids)).values(exact=True))
-    delete_entries(conn, [one.id for one in changed if not (one.waits_for_pool or one.deferred)])
-    for one in changed:
-        if waiting[one.id].deferred and not one.deferred:
-            conn.execute(_WITHDRAW, {"of": one.id, "attempt": len(one.attempts) + 1})
-    return [one for one in changed if not one.live]
+    delete_entries(conn, [run.id for run in changed if not (run.waits_for_pool or run.deferred)])
+    for run in changed:
+        if before[run.id].deferred and not run.deferred:
+            conn.execute(_WITHDRAW, {"of": run.id, "attempt": len(run.attempts) + 1})
+    return changed, revision
 
 
-def lock_waiting_executions(conn: Connection, job_id: str) -> list[Execution]:
-    """Lock and return a job's pending executions, and those that no worker has accepted yet."""
-    rows = conn.execute(_UNOWNED, {"job_id": job_id}).all()
-    return [one for one in map(execution_from_row, rows) if not _has_started(conn, one)]
-
-
-def _has_started(conn: Connection, execution: Execution) -> bool:
-    if not execution.deferred:
-        return False
-    attempt = load_attempt(conn, execution.id, len(execution.attempts) + 1)
-    return attempt is None or attempt.phase is not Phase.WAITING
+def _omit_started(conn: Connection, runs: Sequence[Execution]) -> list[Execution]:
+    claimed = sorted_chunks(run.id for run in runs if run.state is State.CLAIMED)
+    started = {one for ids in claimed for one in conn.scalars(_STARTED_AMONG, {"ids": ids})}
+    return [run for run in runs if run.id not in started]

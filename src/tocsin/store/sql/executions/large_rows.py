@@ -5,8 +5,9 @@ their queries leave out long values, and ``complete_rows`` reads them for the ro
 """
 
 from collections.abc import Sequence
+from typing import Any
 
-from sqlalchemy import Connection, literal_column, select
+from sqlalchemy import Connection, Result, literal_column, select
 
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
@@ -68,3 +69,19 @@ def complete_rows(conn: Connection, rows: Sequence[Row]) -> list[Row]:
         for row in rows
         if row[0] in whole or row[0] not in unread
     ]
+
+
+def take_rows(conn: Connection, result: Result[Any], max_size: int) -> tuple[list[Row], int, bool]:
+    """Return the first rows of ``LIGHT_COLUMNS`` whole, with their size and whether more follow.
+
+    A row counts as 1 plus its ``unread_size``. None is added once ``max_size`` is reached.
+    """
+    rows: list[Row] = []
+    size, more = 0, False
+    with result:  # SQLite computes only the rows that are fetched.
+        for row in result:
+            if more := size >= max_size:
+                break
+            rows.append(row)
+            size += 1 + unread_size(row)
+    return complete_rows(conn, rows), size, more

@@ -45,6 +45,7 @@ from tocsin.store.sql.executions.listing import list_executions
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.trigger_bodies import read_body, store_bodies
 from tocsin.store.sql.executions.unfinished import (
+    MAX_REPLACED,
     READ_JOB,
     count_for_admission,
     lock_unfinished_executions,
@@ -59,6 +60,9 @@ WITHOUT_BODIES = [
     for column in executions.columns
 ]
 """The columns of an execution, with null for the large ones."""
+
+_ALL = 1 << 30
+"""No limit. The runs that a cancelled job has left are in progress, so they are few."""
 
 # Prebuilt: building these statements takes longer than running them.
 _BY_ID = select(executions).where(executions.c.id == bindparam("key"))
@@ -104,10 +108,8 @@ def _supersede(
         if not tx.statements.insert_executions(tx.conn, [record]):
             return [record]
         period = read_periods_in(tx, now).load_periods(job, [key])[key]  # A claim was faster.
-    ids = {run.id for run in period.runs if run.live and run.trigger is not TriggerKind.MANUAL}
-    waiting = (
-        [run for run in lock_waiting_executions(tx.conn, job.id) if run.id in ids] if ids else []
-    )
+    ids = [run.id for run in period.runs if run.live and run.trigger is not TriggerKind.MANUAL]
+    waiting = lock_waiting_executions(tx.conn, ids)
     return write_cancellations(tx.conn, waiting, reason, now)
 
 
@@ -139,7 +141,7 @@ class SqlExecutions(StoreBase, ExecutionStore):
                 rows = tx.conn.execute(_LIVE_BY_ID, {"key": execution_id})
                 live = [execution_from_row(row) for row in rows]
         elif job_id is not None and is_id(job_id):
-            live = lock_unfinished_executions(tx.conn, job_id)
+            live = lock_unfinished_executions(tx.conn, job_id, _ALL).runs
         ended = write_cancellations(tx.conn, live, reason, now, force=force)
         record_outcomes(tx, ended)
         if ended:
@@ -184,11 +186,11 @@ class SqlExecutions(StoreBase, ExecutionStore):
         replaced: Sequence[Execution] = ()
         place, queued = None, admission.queued
         if admission.replaces:
-            unfinished = lock_unfinished_executions(conn, job_id)
+            unfinished, _, more = lock_unfinished_executions(conn, job_id, MAX_REPLACED)
             replaceable = list(filter(is_replaceable, unfinished))
             place = vacate_place(conn, replaceable)
             replaced = write_cancellations(conn, replaceable, Reason.REPLACED, now)
-            queued = len(replaced) < len(unfinished) or any(one.live for one in replaced)
+            queued = more or len(replaced) < len(unfinished) or any(one.live for one in replaced)
         if period is not None and period.supersede_as is not None and not admission.state.final:
             replaced = [*replaced, *_supersede(tx, job, period.key, period.supersede_as, now)]
         if replaced:

@@ -1,6 +1,7 @@
 """Loading, ending and postponing unfinished (pending or claimed) executions."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from typing import NamedTuple
 
 from sqlalchemy import (
     ColumnElement,
@@ -10,6 +11,7 @@ from sqlalchemy import (
     literal_column,
     select,
     text,
+    tuple_,
     update,
 )
 
@@ -36,6 +38,7 @@ from tocsin.store.sql.common.rows import (
 )
 from tocsin.store.sql.common.statements import DueTimer, Statements
 from tocsin.store.sql.deferred.rows import load_attempt, write_attempt
+from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, take_rows
 from tocsin.store.sql.executions.tables import LIVE, QUEUED, executions
 from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, jobs, timers
 
@@ -44,11 +47,23 @@ READ_JOB = tuple(STATUS if name == "status" else jobs.c[name] for name in READ_J
 
 _LONG_QUEUE = 100
 
+MAX_REPLACED = 5_000
+"""The size of the executions that a new run reads in order to replace them. It awaits the rest."""
+
+_JOB_ID = bindparam("job_id", type_=executions.c.job_id.type)
+_JOB_ORDER = executions.c.job_id, executions.c.id
+
 # Prebuilt: building these statements takes longer than running them.
 _LIVE_OF_JOB = (
-    select(executions)
-    .where(executions.c.job_id == bindparam("job_id"), text(LIVE))
-    .order_by(executions.c.id)
+    select(*LIGHT_COLUMNS)
+    # With an equality, PostgreSQL could walk the primary key in search of the job's rows.
+    .where(
+        tuple_(*_JOB_ORDER) > tuple_(_JOB_ID, bindparam("after", type_=executions.c.id.type)),
+        executions.c.job_id <= _JOB_ID,
+        text(LIVE),
+    )
+    .order_by(*_JOB_ORDER)
+    .limit(bindparam("limit"))
     .with_for_update()
 )
 _QUEUE_LENGTH = select(func.count()).where(executions.c.job_id == bindparam("job_id"), text(QUEUED))
@@ -92,8 +107,11 @@ def count_for_admission(
 ) -> LiveCounts:
     """Count the unfinished executions that a new one meets.
 
-    An unscheduled run needs only the length of a long queue, for which the index suffices.
+    None matter if runs may overlap. An unscheduled run needs only the length of a long queue, for
+    which the index suffices.
     """
+    if job.spec.applied_overlap is Overlap.ALLOW:
+        return LiveCounts()
     if job.spec.applied_overlap is Overlap.QUEUE and not is_for_scheduled_time(new, job.spec):
         queued = conn.execute(_QUEUE_LENGTH, {"job_id": job.id}).scalar_one()
         if queued >= _LONG_QUEUE:
@@ -110,9 +128,21 @@ def open_queued_runs(conn: Connection, statements: Statements, job_id: str) -> N
         conn.execute(update(executions).where(executions.c.id.in_(ids)).values(queued=False))
 
 
-def lock_unfinished_executions(conn: Connection, job_id: str) -> list[Execution]:
-    """Lock and return a job's unfinished executions, oldest first."""
-    return [execution_from_row(row) for row in conn.execute(_LIVE_OF_JOB, {"job_id": job_id})]
+class LockedRuns(NamedTuple):
+    """Some unfinished executions of a job, oldest first."""
+
+    runs: list[Execution]
+    size: int
+    more: bool
+
+
+def lock_unfinished_executions(
+    conn: Connection, job_id: str, max_size: int, *, after: str | None = None
+) -> LockedRuns:
+    """Lock and return a job's next unfinished executions, as far as ``take_rows`` allows."""
+    values = {"job_id": job_id, "after": after or min_id_at_time(0), "limit": max_size + 1}
+    rows, size, more = take_rows(conn, conn.execute(_LIVE_OF_JOB, values), max_size)
+    return LockedRuns([execution_from_row(row) for row in rows], size, more)
 
 
 def load_planned_fire_times(

@@ -13,6 +13,7 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.errors import Conflict, InvalidInput, StoreError
+from tocsin.domain.executions.job_changes import plan_revision
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.codec import spec_from_json
@@ -71,8 +72,10 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_job_change
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.job_changes import (
-    cancel_waiting_executions,
-    revise_waiting_executions,
+    begin_revision,
+    continue_revision,
+    has_revision,
+    list_revisions,
 )
 from tocsin.store.sql.executions.since_windows import revise_windows
 from tocsin.store.sql.executions.unfinished import READ_JOB, last_planned_fire
@@ -97,7 +100,6 @@ from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, job
 from tocsin.store.sql.jobs.views import load_job_views
 from tocsin.store.sql.large_writes import SqlLargeWrites
 from tocsin.store.sql.maintenance.expired_jobs import find_finished_jobs
-from tocsin.store.sql.pools.entries import update_pool_membership
 from tocsin.store.sql.stats import counters
 
 # Prebuilt: building these statements takes longer than running them.
@@ -314,17 +316,8 @@ class SqlJobs(SqlLargeWrites, JobStore):
         conn.execute(_DELETE_TIMER, {"job_id": job.id})
         if timer is not None:
             self._statements.insert_timers(conn, [timer_row(timer)])
-        ended: list[Execution] = []
-        if cancel_waiting is not None or job.status is JobStatus.DELETED:
-            # Otherwise a concurrent hand-over could start a command after this change, and a
-            # failure that is being recorded could open an incident for a deleted job.
-            self._statements.lock_unfinished(conn, [job.id])
-        update_pool_membership(conn, job, old.spec, now)
         old_spec = _parse_spec(old.spec)
-        if cancel_waiting is not None:
-            ended += cancel_waiting_executions(conn, job.id, cancel_waiting, now)
-        elif old_spec is not None:
-            ended += revise_waiting_executions(conn, self._statements, job, old_spec, now)
+        ended = begin_revision(tx, job, plan_revision(old_spec, job, cancel_waiting), now)
         if closing:
             existed = self._statements.insert_executions(conn, closing)
             ended += [execution for execution in closing if execution.id not in existed]
@@ -338,6 +331,18 @@ class SqlJobs(SqlLargeWrites, JobStore):
         return ended
 
     change_job = write_transaction(_change_job)
+
+    list_unfinished_changes = read_method(list_revisions)
+
+    @override
+    async def continue_change(self, job_id: str, *, now: Millis) -> Sequence[Execution] | None:
+        def work(tx: Transaction) -> Sequence[Execution]:
+            ended = continue_revision(tx, job_id, now)
+            record_outcomes(tx, ended)
+            return ended
+
+        is_unfinished = await self._db.read(lambda conn: has_revision(conn, job_id))
+        return await self._write(work, "bulk") if is_unfinished else None
 
     def _signal_job_change(
         self, tx: Transaction, job: Job, was: JobStatus, now: Millis, audit: Sequence[AuditEntry]

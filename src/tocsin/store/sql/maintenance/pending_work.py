@@ -25,6 +25,7 @@ from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_waits
 from tocsin.store.sql.dependencies.work import HAS_UNFINISHED_WORK
+from tocsin.store.sql.executions.job_changes import HAS_UNFINISHED_REVISION
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.jobs.batch_lock import HAS_UNFINISHED_BATCH
 from tocsin.store.sql.jobs.tables import TIMED_PAUSE, jobs
@@ -65,6 +66,7 @@ _ALL = NEXT_ALARM.add_columns(
     _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
     exists().where(documents.c.kind == DocumentKind.SOURCE.value).label("sources"),
     HAS_UNFINISHED_BATCH.label("batches"),
+    HAS_UNFINISHED_REVISION.label("changes"),
     HAS_UNFINISHED_WORK.label("marks"),
     select(func.count()).select_from(nodes).scalar_subquery().label("nodes"),
     *(
@@ -105,6 +107,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         orphans=owner is not None
         and not set(conn.scalars(_LIVING)).issuperset(list_claim_owners(conn)),
         unfinished_batches=bool(found.batches),
+        unfinished_changes=bool(found.changes),
         documents=int(doc_sum or 0),
         secrets=int(secret_sum or 0),
         boards=bool(boards),

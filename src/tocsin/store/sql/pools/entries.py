@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple, TypeAlias
 
 import structlog
+from msgspec.structs import replace
 from sqlalchemy import (
     BindParameter,
     Connection,
@@ -17,7 +18,6 @@ from sqlalchemy import (
     delete,
     func,
     select,
-    text,
     tuple_,
     update,
 )
@@ -33,9 +33,7 @@ from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.executions.unfinished import lock_unfinished_executions
-from tocsin.store.sql.jobs.outlines import parse_outline
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries, pool_states
 from tocsin.store.sql.resources.tables import documents
 
@@ -217,25 +215,23 @@ def delete_entries(conn: Connection, execution_ids: Sequence[str]) -> None:
         conn.execute(_DELETE, {"ids": ids})
 
 
-def update_pool_membership(conn: Connection, job: Job, old_spec: str, now: Millis) -> None:
-    """Update a job's unfinished executions after the job was moved to another pool or to none.
+def move_to_pool(
+    conn: Connection, job: Job, live: Sequence[Execution], now: Millis
+) -> list[Execution]:
+    """Update locked executions of a job that was moved to another pool or to none; return them.
 
     Waiting executions become due again. Running ones keep their slot, or take one in the new pool.
     """
-    pool = job.spec.pool
-    if pool == _parse_pool_name(old_spec):
-        return
-    live = lock_unfinished_executions(conn, job.id)
     waiting = [execution.id for execution in live if execution.waits_for_pool]
     delete_entries(conn, waiting)
     for ids in sorted_chunks(waiting):
         conn.execute(update(executions).where(executions.c.id.in_(ids)).values(available_at=now))
-    if pool is None:
-        return
+    live = [replace(run, available_at=now) if run.waits_for_pool else run for run in live]
+    if job.spec.pool is None:
+        return live
     # Otherwise a retry would be claimed, and so enter the queue, before it is due.
-    conn.execute(
-        update(executions).where(executions.c.job_id == job.id, text(LIVE)).values(exact=True)
-    )
+    for ids in sorted_chunks(run.id for run in live if not run.exact):
+        conn.execute(update(executions).where(executions.c.id.in_(ids)).values(exact=True))
     running = {one.id: one for one in live if one.state is State.CLAIMED}
     for ids in sorted_chunks(running):
         for stored_id in conn.scalars(
@@ -243,6 +239,7 @@ def update_pool_membership(conn: Connection, job: Job, old_spec: str, now: Milli
         ):
             del running[stored_id]
     add_admitted(conn, [Claim(execution=run, job=job) for run in running.values()], now)
+    return [replace(run, exact=True) for run in live]
 
 
 def find_ended_entries(conn: Connection, _now: Millis) -> Sequence[str]:
@@ -254,13 +251,6 @@ def delete_ended_entries(tx: Transaction, ids: Sequence[str], _now: Millis) -> N
     """Delete the pool entries of the given executions, if these are finished."""
     ended = _ENDED.where(entry.execution_id.in_(ids)).with_for_update(skip_locked=True)
     delete_entries(tx.conn, tx.conn.scalars(ended).all())
-
-
-def _parse_pool_name(spec: str) -> str | None:
-    try:
-        return parse_outline(spec).get("pool") if '"pool":' in spec else None
-    except (ValueError, AttributeError, KeyError):
-        return ""  # A corrupt definition may have had any pool.
 
 
 def _entry_row(

@@ -12,6 +12,7 @@ from tocsin.domain.executions.model import Execution, Reason, State, close_execu
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, take_rows
 from tocsin.store.sql.executions.tables import QUEUED, executions
 from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.pools.entries import (
@@ -38,7 +39,7 @@ _WAITING_SINCE = (
 # the entry that it inherited.
 _EXPIRED = _WAITING_SINCE.where(entry.due <= _BY, execution_column(executions.c.due) <= _BY)
 _STILL_WAITING = (
-    select(executions)
+    select(*LIGHT_COLUMNS)
     .where(
         executions.c.id.in_(IDS),
         executions.c.state == State.PENDING.value,
@@ -49,9 +50,10 @@ _STILL_WAITING = (
 _LOCK_WAITING = _STILL_WAITING.with_for_update()
 _TRY_LOCK_WAITING = _STILL_WAITING.with_for_update(skip_locked=True)
 _LOCK_QUEUED = (
-    select(executions)
+    select(*LIGHT_COLUMNS)
     .where(executions.c.job_id.in_(IDS), text(QUEUED))
-    .order_by(executions.c.id)
+    .order_by(executions.c.job_id, executions.c.id)
+    .limit(CHUNK + 1)
     .with_for_update()
 )
 
@@ -62,19 +64,21 @@ def find_expired(conn: Connection, key: PoolKey, cutoff: Millis) -> Sequence[str
 
 
 def expire_waiters(conn: Connection, ids: Sequence[str], now: Millis) -> list[Execution]:
-    """Cancel waiting executions as expired, except those that are locked."""
-    return _cancel(conn, conn.execute(_TRY_LOCK_WAITING, {"ids": ids}).all(), Reason.EXPIRED, now)
+    """Cancel waiting executions as expired, except locked ones and those beyond ``take_rows``."""
+    rows, _, _ = take_rows(conn, conn.execute(_TRY_LOCK_WAITING, {"ids": ids}), CHUNK)
+    return _cancel(conn, rows, Reason.EXPIRED, now)
 
 
 def purge_waiters(conn: Connection, key: PoolKey, since: Millis, now: Millis) -> list[Execution]:
-    """Cancel up to ``CHUNK`` executions that have waited since ``since`` or longer, as purged.
+    """Cancel the next executions that have waited since ``since`` or longer, as purged.
 
-    Executions that are queued behind them are cancelled too, or they would refill the queue.
+    Executions that are queued behind them are cancelled first, or they would refill the queue.
     """
     ids = conn.scalars(_WAITING_SINCE, {"space": key[0], "name": key[1], "by": since}).all()
-    rows = conn.execute(_LOCK_WAITING, {"ids": ids}).all()
-    queued = conn.execute(_LOCK_QUEUED, {"ids": sorted({row.job_id for row in rows})}).all()
-    return _cancel(conn, [*rows, *queued], Reason.PURGED, now)
+    rows, _, _ = take_rows(conn, conn.execute(_LOCK_WAITING, {"ids": ids}), CHUNK)
+    behind = conn.execute(_LOCK_QUEUED, {"ids": sorted({row[1] for row in rows})})
+    queued, _, more = take_rows(conn, behind, CHUNK)
+    return _cancel(conn, queued if more else [*rows, *queued], Reason.PURGED, now)
 
 
 def _cancel(conn: Connection, rows: Sequence[Any], reason: Reason, now: Millis) -> list[Execution]:
