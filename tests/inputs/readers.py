@@ -104,6 +104,8 @@ SCRIPT = (
     '0 1 * * * T=$(cat /t); [ `date` = 1 ] && curl -u "a:$T" -d a=b "${B:-x}/a"'
     " | tee x || { exit 1; }\n"
 )
+REQUEST = "0 1 * * * s=$(curl -s -o /dev/null -w '\\%{http_code}' https://a.example/); "
+STATUS_TEST = f"A=a b\n{REQUEST}echo $A; [[ ! $s == [4-5]?* ]]\n"
 RESPONSES = [
     "HTTP/1.1 302 Found\r\nLocation: ../a/./b?c=%41\r\n"
     "Retry-After: Thu, 01 Jan 2026 00:00:00 GMT\r\n"
@@ -141,7 +143,9 @@ READERS = {
         partial(parse_documents, where="a"), [DEFINITIONS, '{"a": [1], "b": 2}\n'], (CommandFailed,)
     ),
     "runner-file": Reader(parse_config, [RUNNER_FILE], (ConfigError,)),
-    "crontab": Reader(partial(read_import, OPTIONS), [imports.CRONTAB, SCRIPT], IMPORT_ERRORS),
+    "crontab": Reader(
+        partial(read_import, OPTIONS), [imports.CRONTAB, SCRIPT, STATUS_TEST], IMPORT_ERRORS
+    ),
     "commands": Reader(
         partial(read_import, COMMANDS),
         [samples.CRONTAB, units("Environment=A=b\nExecStart=/bin/backup --to ${A} %n")],

@@ -10,7 +10,7 @@ import pytest
 from tests.api.harness import JOB, JOBS
 from tests.api.operations import API
 from tests.inputs.growth import REPETITIONS, find_growth, measure
-from tests.inputs.readers import READERS
+from tests.inputs.readers import READERS, REQUEST
 from tests.inputs.stretching import NUMBER, Stretch
 from tocsin.delivery.http.excerpt import decode_excerpt
 from tocsin.delivery.request import CompiledTarget
@@ -191,6 +191,23 @@ GROWING = {
 def test_ten_times_the_text_is_about_ten_times_the_work(name):
     reader, make, size = GROWING[name]
     assert find_growth(READERS[reader], make, size, floor=0) is None
+
+
+@pytest.mark.parametrize(
+    "script",
+    [
+        f"{REQUEST}[[ $s == 2{'[' * 3_900}N ]]",
+        f"{REQUEST}[[ $s == {'[a-힣]' * 19}N ]]",
+        f"A={'a ' * 1_000}\n{REQUEST}echo {'$A ' * 30}; [ $s != N ]",
+    ],
+    ids=["unclosed brackets", "wide ranges", "a long variable"],
+)
+def test_a_short_test_of_the_status_costs_about_as_much_as_another(script):
+    def numbered(text):
+        return lambda number: text.replace("N", str(number)) + "\n"
+
+    read = READERS["crontab"]
+    assert cost(read, numbered(script)) < 3 * cost(read, numbered(f"{REQUEST}[[ $s != *N ]]"))
 
 
 CHANNEL = f'{{"name":"a","kind":"webhook","settings":{DEEP}}}'

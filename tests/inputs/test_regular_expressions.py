@@ -6,7 +6,7 @@ from functools import partial
 import pytest
 
 from tests.inputs.backtracking import derive_texts
-from tests.inputs.expressions import Expression, find_browser_expressions, find_expressions
+from tests.inputs.expressions import SOURCE, Expression, find_browser_expressions, find_expressions
 from tests.inputs.growth import find_growth
 from tests.support import scale
 from tocsin.domain import formats
@@ -71,6 +71,24 @@ def test_every_regular_expression_takes_linear_time():
     faults = list(filter(None, map(find_fault, [*inventory.expressions, *examples])))
 
     assert not faults, "\n".join(faults)
+
+
+WILDCARD_USERS = {
+    "domain/access/sso_role_rules.py": "the patterns are settings, and have only `*`",
+    "domain/calls/aws.py": "the patterns are constants",
+    "importers/shell/conditions.py": "it limits a pattern's length and classes",
+    "standalone/runner/config.py": "the patterns are in the host's own file",
+}
+"""Why each may use ``fnmatch``, which takes quadratic time to compile unclosed brackets."""
+
+
+def test_fnmatch_compiles_no_unchecked_pattern():
+    users = {
+        path.relative_to(SOURCE).as_posix()
+        for path in SOURCE.rglob("*.py")
+        if re.search(r"(?:import|from) (?:fnmatch|glob)\b", path.read_text())
+    }
+    assert users == WILDCARD_USERS.keys()
 
 
 @pytest.mark.filterwarnings("ignore:Possible nested set")

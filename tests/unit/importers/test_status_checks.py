@@ -39,6 +39,7 @@ def origin():
         (STATUS + 'test "$s" = 200', ["200"]),
         (STATUS + 'if [ "$s" -lt 200 ] || [ "$s" -ge 300 ]; then exit 1; fi', ["200-299"]),
         (STATUS + "[[ $s == 2* || $s -gt 400 && $s -le 404 ]]", ["200-299", "401-404"]),
+        (STATUS + "[[ ! ! $s == [2-3]0? ]]", ["200-209", "300-309"]),
         (STATUS + "if ! [ $s = 200 -o $s = 204 ]\nthen\n exit 1\nfi\necho ok", ["200", "204"]),
         (STATUS + "[ $s -ge 400 ] && { echo no; exit 1; }\necho ok", ["200-399"]),
         (
@@ -81,6 +82,9 @@ def test_a_scheduler_retries_the_statuses_that_the_script_rejects():
         (STATUS + "[ $s = 200 ] && echo $s > /srv/state", "it writes the file /srv/state"),
         (STATUS + "if true; then echo $s; fi > /srv/state", "it writes the file /srv/state"),
         (STATUS + "[ $s = $EXPECTED ]", "a test depends on"),
+        (STATUS + "[[ $s == 2[[0]* ]]", "is not supported"),
+        (STATUS + f"[[ $s == 2{'*' * 100} ]]", "is not supported"),
+        (STATUS + f"a={'a' * 100}; echo {'$a' * 90}; [ $s = 200 ]", "over 8,192 characters"),
         (STATUS + "[ $s = 999 ]", "no status"),
         (STATUS + "if [ $s = 200 ]; then echo", "'fi'"),
         (STATUS + "curl $URL/$s", "more than one request"),

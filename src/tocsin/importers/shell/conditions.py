@@ -4,6 +4,7 @@ import operator
 import re
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
+from itertools import takewhile
 
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.references import COMPUTED, excerpt, require_resolved
@@ -11,6 +12,9 @@ from tocsin.importers.shell.parser import Command, WordExpander
 
 _CLOSERS = {"test": None, "[": "]", "[[": "]]"}
 _NUMERIC = {f"-{name}": getattr(operator, name) for name in ("eq", "ne", "lt", "le", "gt", "ge")}
+_MAX_PATTERN_LENGTH = 100
+_PATTERN = re.compile(r"(?:[\w*?\]-]|\[[0-9A-Za-z_-]+\])+")
+"""The supported patterns. Unclosed brackets and wide ranges of Unicode are slow to compile."""
 
 
 def is_test(command: Command) -> bool:
@@ -44,8 +48,9 @@ def _split(words: Sequence[str], separator: str) -> list[list[str]]:
 
 
 def _compare(words: list[str], expander: WordExpander, *, has_patterns: bool) -> bool:
-    if words[:1] == ["!"]:
-        return not _compare(words[1:], expander, has_patterns=has_patterns)
+    if negations := len(list(takewhile("!".__eq__, words))):
+        result = _compare(words[negations:], expander, has_patterns=has_patterns)
+        return result != bool(negations % 2)
     values = [expander.expand(word) for word in words]
     if COMPUTED in "".join(values):
         raise Untranslatable("it tests a computed value other than the response's status")
@@ -58,7 +63,11 @@ def _compare(words: list[str], expander: WordExpander, *, has_patterns: bool) ->
         case [left, "=" | "==" | "!=" as sign, right]:
             if not (has_patterns and re.search(r"[*?\[]", right)):
                 return (left == right) == (sign != "!=")
-            if right == words[2] and re.fullmatch(r"[\w*?\[\]-]+", right):
+            if (
+                right == words[2]
+                and len(right) <= _MAX_PATTERN_LENGTH
+                and _PATTERN.fullmatch(right)
+            ):
                 return fnmatchcase(left, right) == (sign != "!=")
         case [left, sign, right] if sign in _NUMERIC:
             if re.fullmatch(r"[0-9]{1,18} [0-9]{1,18}", f"{left} {right}"):

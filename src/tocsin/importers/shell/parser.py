@@ -87,6 +87,11 @@ class WordExpander:
         self._variables = variables
         self._length = 0
 
+    @property
+    def substituted_length(self) -> int:
+        """The number of characters that variables and substitutions have produced so far."""
+        return self._length
+
     def expand(self, word: str) -> str:
         """Expand a word without field splitting, as in an assignment."""
         return "".join(value for value, _ in self._expand_word_parts(word))

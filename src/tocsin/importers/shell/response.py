@@ -19,7 +19,7 @@ from tocsin.importers.targets import NETWORK_ERRORS
 
 LOGGING = frozenset({":", "true", "echo", "printf", "date", "logger"})
 MAX_TESTED_LENGTH = 8_192
-"""Characters that may follow a request whose status is tested."""
+"""Characters that may follow a request whose status is tested, and that variables may add there."""
 
 _STATUSES = range(200, 600)
 _VIEWERS = frozenset({"cat", "head", "tail", "jq"})
@@ -83,12 +83,15 @@ class ResponseHandling(Flow):
                 {variable: text.rstrip("\n")}, ok=not failed or fallback is not None
             )
 
+        def passes_test(status: int) -> bool:
+            passes = succeeds(status)
+            # A long variable that is used often would be expanded again for each status.
+            _check_tested_length(self._expander.substituted_length)
+            return passes
+
         if STATUS in output and variable and any(map(is_test, self._later)):
-            if sum(len(word) for later in self._later for word in later.words) > MAX_TESTED_LENGTH:
-                raise Untranslatable(
-                    f"it has over {MAX_TESTED_LENGTH:,} characters after its request"
-                )
-            accepted = set(filter(succeeds, _STATUSES))
+            _check_tested_length(sum(len(word) for later in self._later for word in later.words))
+            accepted = set(filter(passes_test, _STATUSES))
             if not accepted:
                 raise Untranslatable("no status passes its test")
             if rejected := _format_ranges(set(_STATUSES) - accepted):
@@ -174,6 +177,11 @@ class _ResponseExpander(WordExpander):
         words = self.expand_all(command.words) or [":"]
         check_redirects(command, self)
         return words[0] in LOGGING or _is_viewer(words)
+
+
+def _check_tested_length(length: int) -> None:
+    if length > MAX_TESTED_LENGTH:
+        raise Untranslatable(f"it has over {MAX_TESTED_LENGTH:,} characters after its request")
 
 
 def _is_viewer(words: Sequence[str]) -> bool:
