@@ -100,7 +100,13 @@ CHANNELS = {
     "discord": {"url": "https://discord.com/api/webhooks/1/abc"},
 }
 
+OUTPUT = (
+    'Traceback (most recent call last):\n  File "a.py", line 1, in b\n'
+    "\x1b[31mOSError\x1b[0m: https://a:b@example.com/?token=abc password=x\r50%\b\x1b[1A\n"
+)
+
 BODIES = {
+    ("post", f"{API}/runs/{{token}}/output"): [OUTPUT],
     ("post", JOBS): [
         JOB | JOB_FIELDS,
         *(JOB | {"schedule": schedule} for schedule in SCHEDULES),
@@ -118,30 +124,67 @@ BODIES = {
 """Further bodies for operations of the document."""
 
 CRONTAB = 'MAILTO=""\nA=1\n0 3 * * mon flock -n /l backup --to "$A" >/dev/null 2>&1\n'
-OUTPUT = (
-    'Traceback (most recent call last):\n  File "a.py", line 1, in b\n'
-    "\x1b[31mOSError\x1b[0m: https://a:b@example.com/?token=abc password=x\r50%\b\x1b[1A\n"
-)
+RUNNER = f"{API}/runner"
+RUN = f"{RUNNER}/runs/{{ref}}"
+CLAIM = {"claim": "claim-of-this-run"}
+RUNNER_SCHEDULES = {"backup": {"schedule": {"cron": "0 3 * * *"}}}
+UNIQUE = "name-of-this-request"
+"""In a body, this becomes a new name each time, so that creating it can succeed again."""
+
+CHECKS = "/api/v{version}/checks"
+CHECK = {
+    "name": "A b",
+    "tags": "a b",
+    "schedule": "0 3 * * *",
+    "tz": "UTC",
+    "failure_kw": "a,b",
+    "channels": "ops",
+}
+DISTRIBUTED_SCHEDULES = "/compat/distributed-scheduler/api/schedules"
+DISTRIBUTED_SCHEDULE = {
+    "name": "A report",
+    "cronExpression": "0 9 * * *",
+    "agentId": "a",
+    "agentUrl": "https://example.com/a",
+    "headers": {"A": "b"},
+    "payload": {"a": "{{ b }}"},
+}
+SCHEDULER_JOBS = "/compat/job-scheduler/api/jobs"
+SCHEDULER_JOB = {
+    "schedule": "31 10-15 1 * * MON-FRI",
+    "api": "https://example.com/a",
+    "type": "ATLEAST_ONCE",
+}
+SCHEDULED_DB_JOBS = "/compat/scheduled-db/jobs"
+TASKS = "/compat/task-scheduler/tasks"
+TASK = {"description": "Water {{ plants }}", "time": "2030-01-01T08:00:00+02:00", "recurring": True}
 
 UNDOCUMENTED = {
-    "/ping/{ping}/1?rid=019b76da-a800-7085-8499-a6bbcaf0e01d": OUTPUT,
-    "/hooks/{hook}": {"a": [{"b": "c"}]},
-    "/api/v3/checks/": {
-        "name": "A b",
-        "tags": "a b",
-        "schedule": "0 3 * * *",
-        "tz": "UTC",
-        "failure_kw": "a,b",
-        "channels": "ops",
-        "unique": ["name"],
+    ("post", "/ping/{ping}/1?rid=019b76da-a800-7085-8499-a6bbcaf0e01d"): OUTPUT,
+    ("post", "/hooks/{token}"): {"a": [{"b": "c"}]},
+    ("post", f"{CHECKS}/"): CHECK | {"unique": ["name"]},
+    ("post", f"{CHECKS}/{{check}}"): CHECK,
+    ("post", f"{CHECKS}/{{check}}/pause"): {"a": "b"},
+    ("post", f"{CHECKS}/{{check}}/resume"): {"a": "b"},
+    ("post", f"{RUN}/take"): CLAIM | {"wait": 0},
+    ("post", f"{RUN}/heartbeat"): CLAIM,
+    ("post", f"{RUN}/output"): OUTPUT,
+    ("post", f"{RUN}/result"): CLAIM
+    | {
+        "exit_code": 1,
+        "signal": "SIGTERM",
+        "stopped": "timeout",
+        "error": "OSError: password=x",
+        "success_codes": [0],
+        "duration_ms": 1_234,
+        "cpu_ms": 80,
+        "peak_memory_bytes": 4_096,
+        "stopped_processes": 1,
+        "during_shutdown": False,
     },
-    f"{API}/runner/poll": {
-        "capacity": 1,
-        "wait": 0,
-        "commands": ["backup"],
-        "schedules": {"backup": {"schedule": {"cron": "0 3 * * *"}}},
-    },
-    f"{API}/runner/crontab": {
+    ("post", f"{RUNNER}/enrol"): {"name": UNIQUE, "key": f"tcs_runner_{'k' * 43}{UNIQUE}"},
+    ("post", f"{RUNNER}/check"): {"schedules": RUNNER_SCHEDULES},
+    ("post", f"{RUNNER}/crontab"): {
         "text": CRONTAB,
         "user": "root",
         "timezone": "UTC",
@@ -152,32 +195,28 @@ UNDOCUMENTED = {
         "notify_output": [],
         "taken": ["backup"],
     },
-    "/compat/distributed-scheduler/api/schedules": {
-        "name": "A report",
-        "cronExpression": "0 9 * * *",
-        "agentId": "a",
-        "agentUrl": "https://example.com/a",
-        "headers": {"A": "b"},
-        "payload": {"a": "{{ b }}"},
-    },
-    "/compat/job-scheduler/api/jobs": {
-        "schedule": "31 10-15 1 * * MON-FRI",
-        "api": "https://example.com/a",
-        "type": "ATLEAST_ONCE",
-    },
-    "/compat/scheduled-db/jobs": {
+    ("post", DISTRIBUTED_SCHEDULES): DISTRIBUTED_SCHEDULE,
+    ("put", f"{DISTRIBUTED_SCHEDULES}/{{schedule_id}}"): DISTRIBUTED_SCHEDULE,
+    ("post", SCHEDULER_JOBS): SCHEDULER_JOB,
+    ("put", f"{SCHEDULER_JOBS}/{{job_id}}"): SCHEDULER_JOB,
+    ("post", SCHEDULED_DB_JOBS): {
         "type": "unico",
         "timestamp": "2030-01-01T00:01:00Z",
         "webhook_url": "https://example.com/a",
         "payload": {"a": [1]},
     },
-    "/compat/task-scheduler/tasks": {
-        "description": "Water {{ plants }}",
-        "time": "2030-01-01T08:00:00+02:00",
-        "recurring": True,
+    ("post", f"{SCHEDULED_DB_JOBS}/{{job_id}}/cancel"): {"reason": "A mistake"},
+    ("post", "/compat/scheduled-db/join"): {"node_id": "node of inc-a", "address": "a:7000"},
+    ("post", TASKS): TASK,
+    ("put", f"{TASKS}/{{task_id}}"): TASK,
+    ("post", f"{RUNNER}/poll"): {
+        "capacity": 1,
+        "wait": 0,
+        "commands": ["backup"],
+        "schedules": RUNNER_SCHEDULES,
     },
 }
-"""What is posted to routes that the document leaves out."""
+"""Bodies for the routes that the document leaves out, or gives no body."""
 
 _NUMBERS = (0, -1, 0.5, 1e308, -1e308, 2**31, 2**53, 2**63, 2**64 - 1, -(2**63))
 _TEXTS = (

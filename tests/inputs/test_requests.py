@@ -4,16 +4,19 @@ The requests come from the OpenAPI document. `make test` grows each field of eac
 ways, and `make test-all` in every way, and in every operation.
 """
 
+import inspect
 import json
 from dataclasses import replace
 from urllib.parse import quote
 
 import pytest
+from fastapi.routing import iter_route_contexts
 
 from tests.inputs.growth import find_growth_up_to
 from tests.inputs.places import ANY_TEXT, Place, list_places, list_shapes, list_text_shapes, put
-from tests.inputs.samples import ODD_PARAMETERS, ODD_VALUES
+from tests.inputs.samples import ODD_PARAMETERS, ODD_VALUES, UNDOCUMENTED
 from tests.support import scale
+from tocsin.domain.compat import NAMES
 
 FLOOR = 0.02
 """A request is compared with a smaller one if it takes longer than this."""
@@ -24,11 +27,33 @@ MAX_HEAD = 14_000
 
 def list_requests(server):
     # Batches and polls come last, because their thousands of jobs would slow down other requests.
-    for method, path in sorted(server.list_operations(), key=lambda named: ":batch" in named[1]):
-        if schema := server.body_schema(method, path):
-            yield schema, server.prepare(method, path)
-    for request in server.prepare_undocumented():
+    operations = [named for named in server.list_operations() if server.has_body(*named)]
+    batches = [named for named in operations if ":batch" in named[1]]
+    for named in operations:
+        if named not in batches:
+            yield server.body_schema(*named) or {}, server.prepare(*named)
+    *others, poll = server.prepare_undocumented()
+    for request in others:
         yield {}, [request]
+    for named in batches:
+        yield server.body_schema(*named), server.prepare(*named)
+    yield {}, [poll]
+
+
+def test_every_route_that_takes_a_body_is_documented_or_has_a_sample(server):
+    # Endpoints read their bodies themselves, so only the method tells which may have one.
+    routes = {
+        (method.lower(), route.path_format): inspect.unwrap(route.endpoint)
+        for route in iter_route_contexts(server.api.client._transport.app.routes)
+        for method in {"POST", "PUT", "PATCH"}.intersection(route.methods or ())
+    }
+    known = {*server.list_operations(), *UNDOCUMENTED}
+    endpoints = {routes[named] for named in known & routes.keys()}  # Aliases share an endpoint.
+
+    assert [named for named, endpoint in routes.items() if endpoint not in endpoints] == []
+    assert {path.split("/")[2] for _, path in routes if path.startswith("/compat/")} == {*NAMES}
+    # A middleware answers pings.
+    assert {path.split("/")[1] for _, path in UNDOCUMENTED.keys() - routes.keys()} == {"ping"}
 
 
 def choose_places(server, schema, requests):
@@ -51,7 +76,11 @@ def choose_shapes(place, *, is_new):
 
 
 def find_fault(server, request, place, shape):
-    def send(text):
+    def make(size):
+        return server.renew(request), shape.make(size)
+
+    def send(made):
+        request, text = made
         content = (
             json.loads(text)
             if isinstance(request.body, str)
@@ -60,7 +89,7 @@ def find_fault(server, request, place, shape):
         server.send(request, content.encode())
 
     try:
-        fault = find_growth_up_to(send, shape.make, shape.limit, floor=FLOOR)
+        fault = find_growth_up_to(send, make, shape.limit, floor=FLOOR)
     except Exception as error:
         fault = repr(error)[:200]
     return fault and f"{request.method} {request.path} {place.path}: {shape.label}: {fault}"
