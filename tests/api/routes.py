@@ -9,16 +9,32 @@ from fastapi.routing import APIRoute
 from tests.api.harness import make_api
 from tests.support.stores import InMemory
 from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
+from tocsin.api.context import CompatConfig
+from tocsin.domain.compat import NAMES
 
 BEHIND = ("/api", "/metrics", "/healthz", "/readyz")
 
 
-def routes() -> Iterator[tuple[str, str, RoutePermission]]:
-    app: FastAPI = make_api(InMemory(), demo=True).client._transport.app  # type: ignore[attr-defined]
+async def _find_no_key(_: str) -> None:
+    return None
+
+
+COMPAT = CompatConfig(dialects=NAMES, find=_find_no_key)
+"""All dialects, for requests that bring their own key."""
+
+
+def routes(compat: CompatConfig | None = None) -> Iterator[tuple[str, str, RoutePermission]]:
+    api = make_api(InMemory(), demo=True, compat=compat)
+    app: FastAPI = api.client._transport.app  # type: ignore[attr-defined]
     for route in app.routes:
         if isinstance(route, APIRoute):
             for method in sorted(route.methods):
                 yield method, route.path, get_route_permission(route.endpoint)
+        elif included := getattr(route, "original_router", None):
+            for inner in included.routes:
+                path = route.include_context.prefix + inner.path  # type: ignore[attr-defined]
+                for method in sorted(inner.methods):
+                    yield method, path, get_route_permission(inner.endpoint)
         else:
             # Files of pages, which are the same for everybody, and not behind the gate.
             path = getattr(route, "path", "")

@@ -4,6 +4,7 @@ import pytest
 
 from tests.api.access.callers import AUDIT, guarded
 from tests.api.harness import JOBS
+from tests.api.routes import COMPAT
 from tests.api.runners.commands import CommandLab
 from tests.api.runners.schedules import NIGHTLY, allowed, send
 from tests.support import build
@@ -81,6 +82,6 @@ async def chains(request, tmp_path):
     store = InMemory() if request.param == "sqlite" else make_store(request.param, tmp_path)
     if request.param != "sqlite":
         await store.open()
-    async with guarded(store, attempt=build.attempt(1)) as server:
+    async with guarded(store, attempt=build.attempt(1), compat=COMPAT) as server:
         yield await Chains(server).open()
     await store.close()

@@ -287,6 +287,20 @@ async def test_a_purge_is_audited_for_each_job_that_loses_runs(chains):
     assert await chains.audited("job.purge") == {"load": "pool db"}
 
 
+@pytest.mark.parametrize("batch", [1, 500])
+async def test_the_pause_of_a_pool_is_audited_for_each_of_its_jobs(chains, monkeypatch, batch):
+    monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", batch)
+    limited = await chains.server.of(role="operator", tags=["etl"])
+    operator = await chains.server.of(role="operator")
+    for action in ("pause", "resume"):
+        assert "hidden-" not in await refusal(limited.post(f"{API}/pools/db/{action}"))
+        for _ in range(2):
+            assert (await operator.post(f"{API}/pools/db/{action}")).is_success
+        entries = (await chains.api.get(AUDIT, action=f"job.{action}_pool"))["items"]
+        found = sorted((entry["subject"]["name"], entry["after"]["via"]) for entry in entries)
+        assert found == [("hidden-grandchild", "pool db"), ("load", "pool db")]
+
+
 async def test_a_change_of_a_pool_is_audited_for_each_of_its_jobs(chains, monkeypatch):
     monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", 1)
     await chains.put("pools/db", {"concurrency": 5, "description": "new"})

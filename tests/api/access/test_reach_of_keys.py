@@ -5,13 +5,17 @@ import re
 import pytest
 
 from tests.api.access.callers import AUDIT
-from tests.api.access.chains import API, DAYS, ETL, LOAD, LOG, OFTEN, PROGRAM, chains
+from tests.api.access.chains import API, COMMAND, DAYS, ETL, LOAD, LOG, OFTEN, PROGRAM, chains
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.operations import Operations
-from tests.api.routes import ROUTES
+from tests.api.routes import COMPAT, routes
 from tests.api.runners.schedules import NIGHTLY
+from tests.api.runners.test_crontabs import HOST
+from tests.support.build import NOW
 from tests.support.scale import sampled
-from tocsin.domain.instant import format_instant
+from tocsin.domain.compat import NAMES
+from tocsin.domain.instant import MINUTE, format_instant
+from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, SECRET, DocumentKind, plural
 from tocsin.services.jobs.schemas import READ_ONLY
 
 __all__ = ["chains"]
@@ -19,6 +23,8 @@ __all__ = ["chains"]
 JOB = {"name": "load", **LOAD, **OFTEN}
 MONITOR = {"name": "feed", **ETL, **OFTEN}
 CLOSED = {"weekend": ["sat", "sun"], "closed": ["2027-03-01"]}
+PERIOD = format_instant(NOW + MINUTE)
+"""That of ``extract`` for which a hidden job waits."""
 EDITS = [
     OFTEN,
     JOB,
@@ -34,6 +40,10 @@ EDITS = [
     {"status": "log", "monitor": ETL | OFTEN},
     PROGRAM | OFTEN,
     DAYS | {"downstream": True},
+    PROGRAM | {"status": "running"},
+    HOST | {"text": "@daily backup\n"},
+    {"from": PERIOD},
+    {"fire_time": PERIOD},
     {"since": "2020-01-01T00:00:00Z"},
     {"hostname": "h", "version": "1", "commands": ["backup"], "capacity": 0, "wait": 0}
     | {"schedules": {"backup": OFTEN}},
@@ -47,20 +57,85 @@ KEYS = {
     "namespace": {"role": "admin", "namespace": "shop"},
 }
 
-BESIDES_JOBS = ["monitors/hidden-feed", "calendars/days", "pools/db"]
-"""What a key cannot change if it is limited to some jobs."""
+URL = "https://example.com/"
+COMPAT_EDITS = [
+    {"name": "legacy", "cronExpression": "* * * * *", "agentId": "a", "agentUrl": URL},
+    {"schedule": "* * * * * *", "api": URL, "type": "ATLEAST_ONCE"},
+    {"id": "scheduled-db", "type": "recurrente", "cron_expression": "* * * * *"},
+    {"description": "text", "time": "2030-01-01T00:00:00Z", "recurring": True},
+]
 
+ALL_KINDS = {SECRET, *DocumentKind}
+MAY_CHANGE = {
+    "editor": {SECRET, *CONFIGURATION_KINDS, DocumentKind.OWNER, DocumentKind.SOURCE},
+    "admin action": {DocumentKind.LIMIT, DocumentKind.ENROLMENT_TOKEN},
+    "ping": {DocumentKind.SOURCE},
+}
+"""The kinds of definitions besides jobs and monitors that are within a key's reach."""
+
+WITHOUT_KEY = r"/hooks/|/ping/|/api/v1/runs/|/api/v1/demo/|/api/v1/session\b"
+"""These ignore a key or only sign in with it. A token acts for whoever was allowed to create it.
+
+``/ping/`` is a middleware, and so is not among the routes in any case.
+"""
+
+NEVER_ACCEPTED = {
+    r"delete .*/(jobs|monitors|runners|checks|schedules|tasks)/\{\w+\}": "is a parent of hidden-",
+    r"\w+ .*/cluster/members.*": "is not replicated",
+    r"post .*/scheduled-db/join": "node_id: is required",
+    r"post .*/runner/enrol": "enrolment token is unknown",
+    r"post .*/runner/runs/.*": "",  # They report on a run, and no runner is offered one here.
+}
+"""The writing routes that refuse every request here, and a part of their last refusal."""
+
+ROUTES = list(routes(COMPAT))
 ENDLESS = ("get", f"{API}/events")
+
+
+async def extend(chains):
+    """Add a definition of each kind, a job of each dialect, and a run that waits for its parent."""
+    api = chains.api
+    operations = await Operations(api, await api.get("/api/openapi.json")).open()
+    names = {}
+    for kind in (SECRET, *DocumentKind, "key"):
+        item = f"{API}/{plural(kind).replace('_', '-')}/{{name}}"
+        names[plural(kind).rpartition("_")[2]] = [await operations.create(item, item, "stored")]
+    quick = await operations.send("post", f"{JOBS}/middle/silence", {"duration": "1h"})
+    await operations.send("post", f"{API}/monitors/feed/reports", {"status": "started"})
+    await chains.put("monitors/hidden-feed", {"schedule": LOAD["schedule"]})
+    await chains.put("jobs/extract", {"schedule": {"cron": "1 0 * * *"}, **ETL, **LOG})
+    await chains.put("jobs/hidden-waiting", {"after": ["extract"], "wait": "1h", **LOG})
+    api.clock.now = NOW + MINUTE
+    (failed,) = await api.run(ok=False)
+    for dialect in NAMES:
+        fields = {"tags": ["etl", dialect], "metadata": {"id": dialect}}
+        await chains.put(f"jobs/{dialect}", fields | NIGHTLY | LOG)
+        await chains.put(f"jobs/hidden-after-{dialect}", {"after": [dialect], **COMMAND})
+    await chains.put("jobs/spare", ETL | LOG)
+    later = await operations.send("post", f"{JOBS}/spare/trigger")
+    return names | {
+        "calendars": ["days", "stored"],
+        "pools": ["db", "stored"],
+        "silences": ["stored", quick["items"][0]["name"]],
+        "jobs": ["load", "middle", "build", "extract"],
+        "executions": [chains.failed_run.id, failed.id, later["id"]],
+    }
 
 
 async def list_requests(chains, *, reading, **about):
     """Yield the method, URL and body of requests to all routes, about the resources of chains."""
+    async for (method, _), url, body in list_route_requests(chains, reading=reading, **about):
+        yield method, url, body
+
+
+async def list_route_requests(chains, *, reading, **about):
+    """Like ``list_requests``, with the method and path of the route first."""
     api = chains.api
     operations = Operations(api, await api.get("/api/openapi.json"))
     paths, schemas = operations.document["paths"], operations.document["components"]["schemas"]
-    routes = {(method, path) for path, item in paths.items() for method in item}
+    known = {(method, path) for path, item in paths.items() for method in item}
     # The document leaves out the routes of runners, and those that imitate other services.
-    routes |= {(method.lower(), path.replace(":path", "")) for method, path, _ in ROUTES}
+    known |= {(method.lower(), path.replace(":path", "")) for method, path, _ in ROUTES}
     names = {
         "jobs": ["load", "middle", "build"],
         "monitors": ["feed"],
@@ -74,9 +149,12 @@ async def list_requests(chains, *, reading, **about):
     } | about
     # What ends a resource goes last.
     for method, path in sorted(
-        routes, key=lambda r: (r[0] == "delete", "/cancel" in r[1], r[1], r)
+        known,
+        key=lambda r: (r[0] == "delete", "/cancel" in r[1] and "monitors" not in r[1], r[1], r),
     ):
-        if (method == "get") is not reading or (method, path) == ENDLESS or path.endswith("}/"):
+        if (method == "get") is not reading or (method, path) == ENDLESS or path.endswith("/"):
+            continue
+        if not reading and re.match(WITHOUT_KEY, path):
             continue
         schema = operations.content(method, path).get("schema", {})
         fields = schemas.get(schema.get("$ref", "").rpartition("/")[2], schema).get("properties")
@@ -84,9 +162,12 @@ async def list_requests(chains, *, reading, **about):
         edits = [edit for edit in EDITS if is_free or edit.keys() <= set(fields or ())]
         url = path.replace("{version}", "3")
         collection = re.search(r"(\w+)/\{", url)
-        for name in names.get(collection[1], ["other"]) if collection else ["other"]:
+        subjects = names.get(collection[1], ["other"]) if collection else ["other"]
+        if path.startswith("/compat/") and not reading:
+            edits, subjects = COMPAT_EDITS, [path.split("/")[2]]
+        for name in subjects:
             for body in [*edits, operations.example(method, path, name) or None]:
-                yield method, re.sub(r"\{\w+\}", name, url), body
+                yield (method, path), re.sub(r"\{\w+\}", name, url), body
 
 
 async def load_definitions(chains):
@@ -95,15 +176,22 @@ async def load_definitions(chains):
     return {job.id: job for job in stored.values()}
 
 
-async def load_definition(chains, path):
-    found = await chains.api.get(f"{API}/{path}")
-    return found["version"], found["updated_at"]
+async def load_others(chains, kinds):
+    """Return the stored definitions of some kinds, by kind and name."""
+    store, found = chains.api.store, {}
+    for kind in kinds:
+        if kind == SECRET:
+            stored = await store.list_secrets()
+        else:
+            stored = await store.list_documents("*" if kind == "limit" else "default", kind)
+        found |= {(kind, definition.name): definition for definition in stored}
+    return found
 
 
 async def list_hidden_runs(chains):
     await chains.run_everything()
     runs = (await chains.api.get(EXECUTIONS, limit=500))["items"]
-    return [run["id"] for run in runs if run["job_name"].startswith("hidden-")]
+    return [(run["state"], run["reason"]) for run in runs if run["job_name"].startswith("hidden-")]
 
 
 @pytest.mark.parametrize(
@@ -114,26 +202,57 @@ async def test_no_route_changes_or_starts_a_job_beyond_the_key(chains, key):
         client = await chains.server.of(**KEYS[key])
     else:
         client = chains.pinger if key == "ping" else chains.server.client(chains.runner.key)
+    about, store = await extend(chains), chains.api.store
     hidden = {
         job.id: job
         for job in (await load_definitions(chains)).values()
         if job.name.startswith("hidden-") or (job.spec.managed_by and key != "runner")
     }
-    await chains.put("monitors/hidden-feed", {"schedule": LOAD["schedule"]})
-    others = [] if key in {"editor", "admin action"} else BESIDES_JOBS
-    before, accepted = [await load_definition(chains, path) for path in others], 0
-    async for method, url, body in list_requests(chains, reading=False):
+    is_limited = key not in {"editor", "admin action"}  # To some jobs and monitors.
+    if not is_limited:  # It is no command job, so that it can start here.
+        hidden = {job.id: job for job in hidden.values() if job.name != "hidden-waiting"}
+    kinds = ALL_KINDS - MAY_CHANGE.get(key, set())
+    before, accepted = await load_others(chains, kinds), 0
+    assert {kind for kind, _ in before} == kinds
+    monitor = (await store.find_monitor("default", "hidden-feed")).monitor
+    async for method, url, body in list_requests(chains, reading=False, **about):
         chains.server.watch.now += 60  # Or a runner's key would count as guessing.
         response = await client.request(method, url, json=body)
         request = f"{method} {url} {body}: {response.status_code} {response.text[:300]}"
         assert response.status_code < 500 or "cluster" in url or "doctor" in url, request
         assert await chains.api.store.get_jobs(list(hidden)) == hidden, request
-        assert [await load_definition(chains, path) for path in others] == before, request
+        after = await load_others(chains, kinds)
+        if key == "tag" and url.endswith(("/silence", "/end")):  # Of what it sees.
+            before |= {name: after[name] for name in after if name[1].startswith("quick-")}
+        assert after == before, request
         accepted += response.is_success
-        if key not in {"editor", "admin action"}:  # These are not limited to some jobs.
+        if is_limited:
+            assert (await store.find_monitor("default", "hidden-feed")).monitor == monitor, request
             assert "hidden-" not in f"{response.headers} {response.text}", request
-            assert not (response.is_success and await list_hidden_runs(chains)), request
+            if response.is_success:
+                assert await list_hidden_runs(chains) == [("pending", "upstream")], request
     assert accepted
+
+
+async def test_an_admin_gets_a_request_accepted_by_every_writing_route(chains):
+    """Otherwise the test above would pass for a route that it never gets to act."""
+    about, accepted, refusals = await extend(chains), set(), {}
+    runner = chains.server.client(chains.runner.key)
+    async for route, url, body in list_route_requests(chains, reading=False, **about):
+        if route in accepted or (body or {}).get("name") == "renamed":
+            continue
+        chains.server.watch.now += 60
+        client = runner if "/runner/" in url else chains.api.client
+        response = await client.request(route[0], url, json=body)
+        if response.is_success:
+            accepted.add(route)
+        refusals[route] = response.text
+    refused = {" ".join(route): text for route, text in refusals.items() if route not in accepted}
+    for pattern, reason in NEVER_ACCEPTED.items():
+        exempt = [route for route in refused if re.fullmatch(pattern, route)]
+        assert exempt, f"{pattern} needs no exemption"
+        refused = {r: text for r, text in refused.items() if r not in exempt or reason not in text}
+    assert refused == {}
 
 
 async def test_no_route_names_a_hidden_job(chains):

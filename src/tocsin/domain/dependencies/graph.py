@@ -9,6 +9,7 @@ from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import MAX_CHAIN, Parent
+from tocsin.domain.dependencies.standbys import hastens_miss
 from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition, JobView, plan_edit
@@ -48,8 +49,21 @@ def is_started_by_first_parent(job: Job) -> bool:
 
 
 def affects_children(before: Job | Monitor, after: Job | Monitor) -> bool:
-    """Whether an edit changes what children copy from their parent."""
-    return (before.name, before.spec.schedule) != (after.name, after.spec.schedule)
+    """Whether an edit changes what children copy from their parent, or can start a standby."""
+    copied = (before.name, before.spec.schedule) != (after.name, after.spec.schedule)
+    return copied or affects_standbys(before, after)
+
+
+def affects_standbys(before: Job | Monitor, after: Job | Monitor) -> bool:
+    """Whether an edit of a parent can start a standby that would not have run otherwise."""
+    return (
+        isinstance(before, Monitor) and isinstance(after, Monitor) and hastens_miss(before, after)
+    )
+
+
+def list_standby_monitors(job: Job) -> list[str]:
+    """Return the names of the monitors for which a job is a standby."""
+    return [parent.name for parent in job.spec.after if parent.standby]
 
 
 class PassedOn(NamedTuple):

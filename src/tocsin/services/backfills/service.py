@@ -29,6 +29,7 @@ from tocsin.domain.periods.series import pack_times
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.backfills.schemas import BackfillIn, RepairIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
+from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
@@ -40,6 +41,7 @@ from tocsin.services.jobs.indirect_changes import (
     require_reach,
 )
 from tocsin.services.jobs.parameters import read_values
+from tocsin.services.jobs.started_jobs import Runs
 from tocsin.store.port import BackfillStore, JobView, NodeReader, PeriodStore
 
 MAX_LISTED = 20
@@ -99,8 +101,10 @@ class BackfillService(AuditedService[_Store]):
 
     async def preview(self, ref: str, data: object) -> Sequence[Selection]:
         """Return what ``start`` would run for the job and for those downstream, or its error."""
-        view = await self._get_job(ref)
-        return await self._plan(view, validate_input(BackfillIn, data), self._now())
+        view, fields = await self._get_job(ref), validate_input(BackfillIn, data)
+        selections = await self._plan(view, fields, self._now())
+        await self._review(view.job, selections if _is_for_children(view.job, fields) else ())
+        return selections
 
     async def start(self, ref: str, data: object, *, key: str | None = None) -> RequestedBackfill:
         """Store a backfill; ``key`` is an idempotency key.
@@ -131,7 +135,7 @@ class BackfillService(AuditedService[_Store]):
             all=repeat,
             params=params or None,
             variant=variant,
-            for_children=bool(fields.get("downstream")) or not variant,
+            for_children=_is_for_children(job, fields),
         )
         details: dict[str, Json] = {
             "backfill": backfill.id,
@@ -146,7 +150,8 @@ class BackfillService(AuditedService[_Store]):
         entry = self._new_audit_entry("job.backfill", _audit_subject(job), after=details)
         followers = [selection.job for selection in selections[1:]]
         audit = [entry, *IndirectChanges.of(self).review_action(entry.action, followers, job)]
-        stored = await self._add([backfill, *downstream], selections, keyed, audit)
+        indirect = await self._review(job, selections if backfill.for_children else ())
+        stored = await self._add([backfill, *downstream], selections, keyed, audit, indirect)
         return RequestedBackfill(
             view=await self._add_children(stored[0]),
             replayed=stored[0].id != backfill.id,
@@ -154,8 +159,10 @@ class BackfillService(AuditedService[_Store]):
 
     async def preview_repair(self, ref: str, data: object) -> RequestedRepair:
         """Return what ``repair`` would run and leave, or its error."""
-        plan = await self._plan_repair((await self._get_job(ref)).job, data)
-        return RequestedRepair(plan=self._require_reach(plan))
+        job = (await self._get_job(ref)).job
+        plan = self._require_reach(await self._plan_repair(job, data))
+        await self._review(job, plan.steps)
+        return RequestedRepair(plan=plan)
 
     async def repair(self, ref: str, data: object, *, key: str | None = None) -> RequestedRepair:
         """Store a backfill for each job with periods to repair; raises like ``start``."""
@@ -180,7 +187,8 @@ class BackfillService(AuditedService[_Store]):
             )
             for step, backfill in zip(plan.steps, backfills, strict=True)
         ]
-        stored = await self._add(backfills, plan.steps, keyed, entries)
+        indirect = await self._review(job, plan.steps)
+        stored = await self._add(backfills, plan.steps, keyed, entries, indirect)
         if stored[0].id != backfills[0].id:
             return await self._replay_repair(stored, plan)
         return RequestedRepair(
@@ -219,21 +227,32 @@ class BackfillService(AuditedService[_Store]):
             await self._store.get_backfills(keyed.created_ids(stored)) if keyed and stored else []
         )
 
+    async def _review(self, origin: Job, selections: Sequence[Selection]) -> IndirectAudit:
+        """Review the other jobs that the selected periods can start."""
+        requested = [
+            Runs(selection.job, min(times), max(times))
+            for selection in selections
+            if (times := [period.key.time for period in selection.wanted])
+        ]
+        return await IndirectChanges.of(self).review_runs(requested, origin)
+
     async def _add(
         self,
         backfills: Sequence[Backfill],
         selections: Sequence[Selection],
         keyed: IdempotencyKey | None,
         audit: Sequence[AuditEntry],
+        indirect: IndirectAudit,
     ) -> Sequence[Backfill]:
         """Store backfills; return them, or those of a concurrent request with the same key."""
         first, *others = backfills
         ids: Json = [backfill.id for backfill in backfills]
         request = None if keyed is None else keyed.to_record(ids, first.created_at)
         stored = await self._store.add_backfill(
-            first, downstream=others, request=request, audit=audit
+            first, downstream=others, request=request, audit=[*audit, *indirect.first]
         )
         if stored.id == first.id:
+            await indirect.save_rest(self._store)
             return backfills
         if earlier := await self._find_earlier(keyed):
             return earlier
@@ -386,6 +405,10 @@ def _require_runnable(job: Job) -> None:
     reject_retired(job)
     if job.status is JobStatus.CANCELLED:
         raise Conflict(f"job {job.name!r} is cancelled and no longer runs", code="wrong_status")
+
+
+def _is_for_children(job: Job, fields: BackfillIn) -> bool:
+    return bool(fields.get("downstream")) or not params_variant(job.spec, _read_params(job, fields))
 
 
 def _read_params(job: Job, fields: BackfillIn) -> dict[str, str]:

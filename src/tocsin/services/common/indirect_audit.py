@@ -26,6 +26,12 @@ class IndirectAudit:
             self._packed.append(zlib.compress(pickle.dumps(self._last), 1))
             self._last = []
 
+    async def save_all(self, store: AuditStore) -> None:
+        """Store the entries of a change that was stored without ``first``."""
+        if self.first:
+            await store.add_audit(self.first)
+        await self.save_rest(store)
+
     async def save_rest(self, store: AuditStore) -> None:
         """Store the entries that did not fit into the change's own transaction."""
         for packed in self._packed:

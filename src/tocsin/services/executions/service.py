@@ -43,6 +43,7 @@ from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
+from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
@@ -244,8 +245,9 @@ class ExecutionService(AuditedService[_Store]):
         execution = manual_execution(job, TriggerKind.MANUAL, salt, now, body, params=params)
         text, named = request.get("fire_time"), None
         warnings: Sequence[str] = ()
+        is_alone = False
         if text is not None or not job.spec.schedule.is_on_demand:
-            execution, warnings = await self._store.read_periods(
+            execution, warnings, is_alone = await self._store.read_periods(
                 partial(_place_trigger, job, execution, text), now=now
             )
         if text is not None:
@@ -257,7 +259,9 @@ class ExecutionService(AuditedService[_Store]):
                 )
         subject = AuditSubject(type="job", id=job.id, name=job.name)
         entry = self._new_audit_entry("job.trigger", subject, after=describe_trigger(execution))
-        stored = await self._store_execution(job, execution, keyed, now, entry, period=named)
+        stored = await self._store_execution(
+            job, execution, keyed, now, entry, period=named, is_alone=is_alone
+        )
         return stored if stored.replayed else replace(stored, warnings=warnings)
 
     async def find_repeats(
@@ -376,10 +380,13 @@ class ExecutionService(AuditedService[_Store]):
         entry: AuditEntry,
         *,
         period: NamedPeriod | None,
+        is_alone: bool = False,
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
         admit = partial(_admit, execution)
-        indirect = await IndirectChanges.of(self).review_run(job)
+        indirect = IndirectAudit()
+        if not is_alone:
+            indirect = await IndirectChanges.of(self).review_run(job, execution)
         audit = [entry, *indirect.first]
         try:
             added = await self._store.add_execution(
@@ -420,11 +427,16 @@ class ExecutionService(AuditedService[_Store]):
 
 def _place_trigger(
     job: Job, run: Execution, fire_time: str | None, reader: PeriodReader
-) -> tuple[Execution, list[str]]:
-    """Return a triggered run in the period that ``fire_time`` names, and the warnings about it."""
+) -> tuple[Execution, list[str], bool]:
+    """Return a triggered run in the period that ``fire_time`` names, and the warnings about it.
+
+    The last value is true if the run can start no other job, which saves the review's transaction.
+    """
     if fire_time is not None:
         run = name_period(reader, job, run, fire_time)
-    return run, warn_of_trigger(reader, job, run)
+    # An unscheduled job may have followers in a batch that is not stored completely.
+    may_start = job.spec.schedule.is_on_demand or job.spec.after or reader.list_children(job.id, 1)
+    return run, warn_of_trigger(reader, job, run), not may_start
 
 
 def _admit(execution: Execution, job: Job, live: LiveCounts) -> OverlapDecision:

@@ -111,7 +111,7 @@ class HookService(AuditedService[_Store]):
         """
         now, caller = self._now(), self.with_scope(scope)
         due = manual_execution(job, TriggerKind.MANUAL, "", now, None, params=delivery.params)
-        salt, indirect = self._new_id(), await IndirectChanges.of(caller).review_run(job)
+        salt, indirect = self._new_id(), await IndirectChanges.of(caller).review_run(job, due)
 
         def build(
             fire_time: Millis,

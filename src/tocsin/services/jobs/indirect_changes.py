@@ -10,10 +10,17 @@ from typing import Any, Protocol
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.calendars.edits import edit_schedule
-from tocsin.domain.dependencies.graph import PassedOn, affects_children, follow_edit, gains_trigger
+from tocsin.domain.dependencies.graph import (
+    PassedOn,
+    affects_children,
+    affects_standbys,
+    follow_edit,
+    gains_trigger,
+)
 from tocsin.domain.errors import Forbidden, InvalidInput
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.jobs.codec import spec_to_json
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.schedule import Schedule
@@ -24,13 +31,11 @@ from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.followers import FollowerWalk, stream_outlines
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import may_maintain
+from tocsin.services.jobs.started_jobs import Runs, StartedJobs, StartedJobStore
 from tocsin.store.port import (
     AuditStore,
     BackfillReader,
-    ChildReader,
     DocumentStore,
-    JobStore,
-    MonitorDefinitionStore,
 )
 from tocsin.store.port.documents import ResourceUser
 
@@ -38,10 +43,8 @@ from tocsin.store.port.documents import ResourceUser
 class IndirectChangeStore(
     AuditStore,
     BackfillReader,
-    ChildReader,
     DocumentStore,
-    JobStore,
-    MonitorDefinitionStore,
+    StartedJobStore,
     Protocol,
 ):
     """What the search for the affected resources needs."""
@@ -84,7 +87,9 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             service._scope
         )
 
-    def review_action(self, action: str, jobs: Iterable[Job], origin: Job) -> list[AuditEntry]:
+    def review_action(
+        self, action: str, jobs: Iterable[Job], origin: Job | Monitor
+    ) -> list[AuditEntry]:
         """Review an action on a job that passes on to other jobs, and edits none of them."""
         entries = []
         for job in jobs:
@@ -92,15 +97,26 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             entries.append(self._entry(action, _subject(job), _name(origin)))
         return entries
 
-    async def review_run(self, job: Job) -> IndirectAudit:
-        """Review a requested run, whose success starts the followers of an unscheduled job."""
+    async def review_run(self, job: Job, run: Execution) -> IndirectAudit:
+        """Review a requested run, whose success starts followers and releases waiting runs."""
+        if not (run.counts_for_children or job.spec.schedule.is_on_demand):
+            return IndirectAudit()
+        return await self.review_runs([Runs(job, run.logical_time, run.logical_time)], job)
+
+    async def review_runs(self, requested: Iterable[Runs], origin: Job) -> IndirectAudit:
+        """Like ``review_run``, for ranges of periods. Their own jobs are left to the caller."""
+        return await self._review_starts(StartedJobs(self._store).after_runs(requested), origin)
+
+    async def review_miss(self, monitor: Monitor) -> IndirectAudit:
+        """Review the end of a pause or a run that keeps a monitor's standbys waiting."""
+        return await self._review_starts(StartedJobs(self._store).after_miss(monitor), monitor)
+
+    async def _review_starts(
+        self, jobs: AsyncIterator[Job], origin: Job | Monitor
+    ) -> IndirectAudit:
         audit = IndirectAudit()
-        if job.spec.schedule.is_on_demand:
-            walk = FollowerWalk(self._store, job, None, unscheduled=True)
-            async for follower, _ in walk:
-                if follower.inherits and follower.job.status is JobStatus.ACTIVE:
-                    audit.add(*self.review_action("job.trigger", [follower.job], job))
-                    walk.descend(follower, None)
+        async for job in jobs:
+            audit.add(*self.review_action("job.trigger", [job], origin))
         return audit
 
     async def review_trigger_source(self, action: str, job: Job) -> IndirectAudit:
@@ -135,10 +151,14 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             audit = await self.review_trigger_source("job.link", after)
         if not affects_children(before, after):
             return audit
+        starts_standbys = affects_standbys(before, after)
         walk = FollowerWalk(self._store, after, PassedOn(after.name, after.spec.schedule))
         async for follower, parent in walk:
             old, new = follower.job, follow_edit(follower, parent)
             if new == old.spec:
+                # Whether or not a run waits now, because the edit also applies to later ones.
+                if starts_standbys and new.after[follower.position].standby:
+                    audit.add(*self.review_action("job.update", [old], after))
                 continue
             require_reach(self._scope, old, edit=True)
             if (schedule := new.schedule) != old.spec.schedule and schedule not in checked:
@@ -176,13 +196,15 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                 audit.add(self._entry("silence.reschedule", subject, via))
         return audit
 
-    async def review_pool(self, pool: str) -> IndirectAudit:
-        """Review a pool's new limits, which govern its jobs without changing their definitions."""
+    async def review_pool(
+        self, pool: str, action: str = "job.limit", *, edit: bool = True
+    ) -> IndirectAudit:
+        """Review a pool's new limits or state, which govern its jobs and leave them unchanged."""
         users = await self._store.find_users(self._scope.namespace, DocumentKind.POOL, pool)
         audit = IndirectAudit()
         async for job in self._load_jobs(users):
-            require_reach(self._scope, job, edit=True)
-            audit.add(self._entry("job.limit", _subject(job), f"{DocumentKind.POOL} {pool}"))
+            require_reach(self._scope, job, edit=edit)
+            audit.add(self._entry(action, _subject(job), f"{DocumentKind.POOL} {pool}"))
         return audit
 
     def _load_jobs(self, users: Sequence[ResourceUser]) -> AsyncIterator[Job]:

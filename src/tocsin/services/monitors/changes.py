@@ -1,6 +1,6 @@
 """The checks and the audit entry that every change of a monitor gets."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, TypeAlias
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
@@ -46,6 +46,7 @@ class MonitorChanges(MonitorQueries):
         match: VersionCondition | None = None,
         *,
         synced: bool = False,
+        audit: Sequence[AuditEntry] = (),
     ) -> MonitorWithState:
         found = await self.get(ref)
         await self._check_new_slug(found, decide)
@@ -81,6 +82,7 @@ class MonitorChanges(MonitorQueries):
                 audit=[
                     self._audit_entry(action, monitor, *diff),
                     *(indirect.first if reaches_children else ()),
+                    *audit,
                 ],
             )
 

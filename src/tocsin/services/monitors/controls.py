@@ -7,7 +7,9 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.pauses_and_edits import cancel_runs, pause, resume
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.sources.entries import set_user_pause
-from tocsin.services.monitors.changes import MonitorChanges, entry_error
+from tocsin.services.common.indirect_audit import IndirectAudit
+from tocsin.services.jobs.indirect_changes import IndirectChanges
+from tocsin.services.monitors.changes import Decision, MonitorChanges, entry_error
 from tocsin.store.port.monitors import MonitorWithState
 
 
@@ -49,7 +51,7 @@ class MonitorControls(MonitorChanges):
                 return inactive, MonitorUpdate(state=current.state)
             return current.monitor, resume(current.monitor, current.state, now)
 
-        return await self._apply_change(ref, decide, "monitor.resume")
+        return await self._end_excuse(ref, decide, "monitor.resume")
 
     async def cancel(self, ref: str, *, run: str | None = None) -> MonitorWithState:
         """Cancel one or all unfinished runs of a monitor; raises ``Conflict`` if there are none."""
@@ -65,4 +67,13 @@ class MonitorControls(MonitorChanges):
                 )
             return current.monitor, step
 
-        return await self._apply_change(ref, decide, "monitor.cancel")
+        return await self._end_excuse(ref, decide, "monitor.cancel")
+
+    async def _end_excuse(self, ref: str, decide: Decision, action: str) -> MonitorWithState:
+        """Apply a change after which a run can count as missed, so that waiting standbys start."""
+        found, indirect = await self.get(ref), IndirectAudit()
+        if decide(found, self._now()) is not None:
+            indirect = await IndirectChanges.of(self).review_miss(found.monitor)
+        after = await self._apply_change(ref, decide, action, audit=indirect.first)
+        await indirect.save_rest(self._store)
+        return after

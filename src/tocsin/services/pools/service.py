@@ -145,7 +145,6 @@ class PoolService(DocumentService[_Store]):
         """End a pool's pause, and a hold that a target asked for; idempotent."""
         pool = await self.get(name)
         await self._set_paused(pool, paused=False)
-        self._bus.publish(WorkDue(at=self._now()))
         return pool
 
     async def _set_paused(self, pool: Document, *, paused: bool) -> None:
@@ -155,9 +154,18 @@ class PoolService(DocumentService[_Store]):
             if paused
             else self._new_audit_entry("pool.resume", subject)
         )
+        before = (await self.usage(pool.namespace)).get(pool.name, PoolUsage())
         await self._store.set_pool_paused(
             pool.namespace, pool.name, paused=paused, now=self._now(), audit=[entry]
         )
+        if not paused:
+            self._bus.publish(WorkDue(at=self._now()))
+        if before.paused != paused or (before.held_until and not paused):
+            # Afterwards, so that a pause does not wait for a list of many jobs. Nothing can be
+            # refused here: the routes need a key that sees all jobs.
+            action = "job.pause_pool" if paused else "job.resume_pool"
+            indirect = await IndirectChanges.of(self).review_pool(pool.name, action, edit=False)
+            await indirect.save_all(self._store)
 
     async def purge(self, name: str) -> int:
         """Cancel the executions that are waiting for a pool; return how many."""

@@ -124,6 +124,7 @@ class DraftStore:
         self.list_actions = store.list_actions
         self.list_audit = store.list_audit
         self.list_backfills = store.list_backfills
+        self.list_waiting_children = store.list_waiting_children
         self.list_deliveries = store.list_deliveries
         self.list_ended_pauses = store.list_ended_pauses
         self.list_jobs = store.list_jobs

@@ -9,6 +9,7 @@ from uuid import uuid4
 from msgspec.structs import replace
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.dependencies.standbys import keep_timing
 from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin
@@ -202,14 +203,20 @@ class InventoryWriter(AuditedService[InventoryStore]):
         entry = definition.entry
         # This origin keeps the definitions in reports from changing it.
         after = replace(before, spec=definition.spec, entry=entry, origin=MonitorOrigin.PERSON)
+        reviewer, limits = IndirectChanges.of(self), self._limits.namespaces
         try:
-            indirect = await IndirectChanges.of(self).review_edit(
-                before, after, self._limits.namespaces
-            )
+            indirect = await reviewer.review_edit(before, after, limits)
         except (Forbidden, InvalidInput) as error:
             self._warn(entry.key, f"its schedule was not changed: {error}")
-            spec, indirect = replace(after.spec, schedule=before.spec.schedule), IndirectAudit()
+            spec = replace(after.spec, schedule=before.spec.schedule)
             after = replace(after, spec=spec, entry=replace(entry, digest=""))
+            try:
+                indirect = await reviewer.review_edit(before, after, limits)
+            except Forbidden:  # Its deadlines would start a hidden standby.
+                after, indirect = (
+                    replace(after, spec=keep_timing(before.spec, spec)),
+                    IndirectAudit(),
+                )
         if after != before:
             self._edit(before, after, indirect)
             self.changes["updated"] += 1

@@ -42,6 +42,16 @@ class FollowerCursor(NamedTuple):
     after: str | None = None
 
 
+class WaitingChild(NamedTuple):
+    """A job with runs that wait for one parent."""
+
+    job_id: str
+    first: Millis
+    last: Millis
+    """The earliest and the latest of these runs' own periods."""
+    has_children: bool
+
+
 class ChildReader(Protocol):
     """The search for the jobs that wait for a job or monitor."""
 
@@ -60,6 +70,14 @@ class ChildReader(Protocol):
         Unreadable jobs are left out. With ``unscheduled``, only jobs without a schedule are read,
         and only through their first parent. The first page finishes a committed batch, so that
         its jobs are included.
+        """
+
+    async def list_waiting_children(
+        self, parent_id: str, first: Millis, last: Millis
+    ) -> Sequence[WaitingChild]:
+        """List the jobs with a run that waits for a parent's period from ``first`` to ``last``.
+
+        A run that accepts the results of several periods counts for any range.
         """
 
 

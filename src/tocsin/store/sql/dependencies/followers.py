@@ -3,13 +3,15 @@
 from collections.abc import Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Select, bindparam, select
+from sqlalchemy import Connection, Select, bindparam, func, or_, select, text
 
+from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.kinds import OnDemand
-from tocsin.store.port.dependencies import FollowerCursor
+from tocsin.store.port.dependencies import FollowerCursor, WaitingChild
 from tocsin.store.port.write_cost import BYTES_PER_READ, JOBS_PER_READ, divide_by_cost
 from tocsin.store.sql.common.ids import FIRST_ID
-from tocsin.store.sql.dependencies.tables import job_parents
+from tocsin.store.sql.dependencies.tables import job_parents, parent_waits
+from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.jobs.tables import jobs
 
 MAX_FOLLOW_COST = 131_072
@@ -37,6 +39,29 @@ _SIZES = select(
     select(jobs.c.size).where(jobs.c.id == link.job_id).scalar_subquery(),
     select(jobs.c.size).where(jobs.c.id == link.parent_id).scalar_subquery(),
 ).where(link.job_id == bindparam("of"))
+
+_wait, _run = parent_waits.c, executions.c
+_OWN_PERIOD = func.coalesce(_run.original_fire_time, _run.fire_time)
+_CHILD_OF_WAITING = select(_below.job_id).where(_below.parent_id == _wait.job_id).limit(1)
+_WAITING = (
+    select(_wait.job_id, func.min(_OWN_PERIOD), func.max(_OWN_PERIOD))
+    .add_columns(_CHILD_OF_WAITING.scalar_subquery().is_not(None))
+    .join_from(parent_waits, executions, _run.id == _wait.execution_id)
+    .where(
+        _wait.parent_id == bindparam("of"),
+        or_(_wait.period.between(bindparam("first"), bindparam("last")), _wait.period.is_(None)),
+        text(AWAITS_PARENTS),  # A cancelled run keeps its rows for a while.
+    )
+    .group_by(_wait.job_id)
+)
+
+
+def list_waiting_children(
+    conn: Connection, parent_id: str, first: Millis, last: Millis
+) -> list[WaitingChild]:
+    """Implement ``ChildReader.list_waiting_children``."""
+    rows = conn.execute(_WAITING, {"of": parent_id, "first": first, "last": last})
+    return [WaitingChild(*row) for row in rows]
 
 
 def list_follower_rows(

@@ -15,7 +15,12 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.pacing import Pacer
-from tocsin.store.port.dependencies import DependencyChanges, DependencyStore, FollowerCursor
+from tocsin.store.port.dependencies import (
+    DependencyChanges,
+    DependencyStore,
+    FollowerCursor,
+    WaitingChild,
+)
 from tocsin.store.sql.common.base import read_transaction
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.text_parts import FORMAT
@@ -26,6 +31,7 @@ from tocsin.store.sql.dependencies.edited_parents import continue_edits, load_un
 from tocsin.store.sql.dependencies.followers import (
     MAX_FOLLOW_COST,
     list_follower_rows,
+    list_waiting_children,
     measure_follow,
 )
 from tocsin.store.sql.dependencies.parent_links import (
@@ -86,6 +92,13 @@ class SqlDependencies(SqlJobs, DependencyStore):
     @read_transaction
     def count_generations_below(self, conn: Connection, job_id: str, *, limit: int) -> int:
         return count_generations_below(conn, job_id, limit=limit)
+
+    @override
+    @read_transaction
+    def list_waiting_children(
+        self, conn: Connection, parent_id: str, first: Millis, last: Millis
+    ) -> Sequence[WaitingChild]:
+        return list_waiting_children(conn, parent_id, first, last)
 
     @override
     async def list_followers(
