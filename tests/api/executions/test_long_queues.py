@@ -15,6 +15,7 @@ PAUSE = f"{JOBS}/report/pause"
 @pytest.fixture(autouse=True)
 async def _queue(api, monkeypatch):
     monkeypatch.setattr(job_changes, "MAX_REVISED", 2)
+    monkeypatch.setattr(job_changes, "MIN_REVISED", 1)
     await api.create(name="report")
     for _ in range(7):
         await api.ask("POST", f"{JOBS}/report/trigger", status=202)

@@ -3,8 +3,8 @@
 import random
 
 import pytest
-from msgspec.structs import replace
 
+from tests.conformance.rows import sql
 from tests.support import drive
 from tests.support.build import HOUR, NOW, SECOND, at, failed_attempt, job, triggered
 from tests.support.drive import add, change, claim, claim_all, join, pause, resume, trigger
@@ -23,6 +23,7 @@ LONG = RunContext(params={f"p{number}": "é" * 1_000 for number in range(20)})
 @pytest.fixture(autouse=True)
 async def _prepared(store, monkeypatch):
     monkeypatch.setattr(job_changes, "MAX_REVISED", 3)
+    monkeypatch.setattr(job_changes, "MIN_REVISED", 1)
     await join(store)
     await put_pool(store, concurrency=0)
 
@@ -67,18 +68,46 @@ async def test_a_step_takes_fewer_runs_with_long_parameters(store, monkeypatch):
     assert [(await drive.stored(store, run)).context for run in runs] == [LONG] * 7
 
 
-async def test_no_run_starts_before_the_pause_has_reached_it(store):
+@pytest.mark.parametrize("pool", [None, "open"])
+@pytest.mark.parametrize("overlap", [Overlap.QUEUE, Overlap.SKIP, Overlap.REPLACE])
+async def test_no_run_starts_between_the_steps(store, overlap, pool):
+    await put_pool(store, "open", concurrency=0)
+    target, _ = await queue_up(store, 8, pool=pool)
+    if pool:
+        await claim_all(store)
+    await put_pool(store, "open", concurrency=10)
+    await change(store, target, overlap=overlap)
+    _, (other,) = await queue_up(store, 1, "other")
+    claimed = await claim(store)
+    assert [each.execution.id for each in claimed.claims] == [other.id]
+    assert claimed.wake_at < NOW + SECOND
+    await finish(store, target)
+    assert len(await claim_all(store)) == 1
+
+
+@pytest.mark.parametrize("position", [0, 5])
+async def test_a_damaged_run_does_not_stop_a_change(store, position):
     target, runs = await queue_up(store, 8)
-    await pause(store, replace(target, paused_version=target.version + 1))
-    assert not await claim_all(store)
-    assert not any(await finish(store, target))
-    assert await reasons(store, runs) == [Reason.PAUSED] * 8
+    damaged = runs.pop(position).fire_time
+    await sql(store, f"UPDATE executions SET attempts = '[' WHERE fire_time = {damaged}")
+    await pause(store, target)
+    await finish(store, target)
+    assert await reasons(store, runs) == [Reason.PAUSED] * 7
+
+
+async def test_a_damaged_revision_does_not_hold_its_job(store):
+    target, _ = await queue_up(store, 8)
+    await change(store, target, overlap=Overlap.QUEUE)
+    await sql(store, f"UPDATE facts SET value = '[' WHERE name = 'revision/{target.id}'")
+    await finish(store, target)
+    assert await claim_all(store)
 
 
 async def test_a_later_change_completes_the_pause_and_spares_new_runs(store):
     target, runs = await queue_up(store, 8)
     target = await resume(store, await pause(store, target))
     await trigger(store, new := triggered(target))
+    assert not await claim_all(store)
     target = await change(store, target, pool="db")
     await finish(store, target)
     assert await reasons(store, [*runs, new]) == [Reason.PAUSED] * 8 + [None]
@@ -129,7 +158,7 @@ async def test_a_transaction_that_changes_several_jobs_has_one_limit(store):
     views = [await store.get_job("default", target.id, now=NOW) for target, _ in queues]
     deletions = [plan_delete(view, now=NOW) for view in views]
     ended = await store.delete_runner("default", "host", deletions=deletions)
-    assert sum(map(len, ended.values())) == 3
+    assert sum(map(len, ended.values())) == 2 + 1 + 1
     for job_id in await store.list_unfinished_changes():
         await store.continue_change(job_id, now=NOW)
     for _, runs in queues:

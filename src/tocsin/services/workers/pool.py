@@ -199,9 +199,10 @@ class WorkerPool:
 
         If no worker is free soon, or it fails, a thread does the work and may delay the node.
         """
+        deadline = asyncio.get_running_loop().time() + URGENT_WAIT
         async with self._queues.setdefault((scope.namespace,), asyncio.Lock()):
             with suppress(TimeoutError, CapacityExceeded, WorkerFailed):
-                async with asyncio.timeout(URGENT_WAIT) as waiting, self._use_worker() as turn:
+                async with asyncio.timeout_at(deadline) as waiting, self._use_worker() as turn:
                     waiting.reschedule(None)
                     return await turn.call(function)
             return await asyncio.to_thread(function)

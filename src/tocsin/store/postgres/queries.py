@@ -20,7 +20,7 @@ from tocsin.store.sql.common.rows import (
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
-from tocsin.store.sql.common.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
+from tocsin.store.sql.common.statements import CLAIM_CONDITIONS, RESULT_COLUMNS, SUCCESS_COLUMNS
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, QUEUED, WAITING, executions
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
@@ -52,9 +52,7 @@ END_STALLED = """
         AND mode IN ('RowShareLock', 'RowExclusiveLock'))"""
 """Terminates sessions stuck on a partly received statement, which no timeout covers."""
 NODE_EXISTS = "SELECT 1 FROM nodes WHERE incarnation = %s FOR KEY SHARE"
-BEGIN_CLAIM = """
-    SELECT (SELECT min(namespace) FROM pool_entries) IS NOT NULL
-    FROM nodes WHERE incarnation = %s FOR KEY SHARE"""
+BEGIN_CLAIM = f"SELECT {CLAIM_CONDITIONS} FROM nodes WHERE incarnation = %s FOR KEY SHARE"  # noqa: S608
 _NAMESPACE_OF_TIMER = "(SELECT namespace FROM jobs WHERE id = t.job_id)"
 
 

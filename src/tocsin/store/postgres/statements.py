@@ -152,10 +152,10 @@ class PostgresStatements(PostgresReportStatements):
         """Return whether a node's row exists, and block its deletion until commit."""
         return raw_connection(conn).execute(NODE_EXISTS, (incarnation,)).fetchone() is not None
 
-    def begin_claim(self, conn: Connection, incarnation: str) -> bool | None:
-        """Return ``None`` if the node is not registered, or else whether any job pool is in use."""
+    def begin_claim(self, conn: Connection, incarnation: str) -> tuple[bool, bool] | None:
+        """Return ``CLAIM_CONDITIONS``, or ``None`` if the node is not registered."""
         row = raw_connection(conn).execute(BEGIN_CLAIM, (incarnation,)).fetchone()
-        return None if row is None else bool(row[0])
+        return None if row is None else (bool(row[0]), bool(row[1]))
 
     def due_timers(
         self,

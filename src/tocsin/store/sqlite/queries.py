@@ -14,6 +14,7 @@ from tocsin.store.sql.common.rows import (
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
+from tocsin.store.sql.common.statements import CLAIM_CONDITIONS
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
 from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
@@ -32,8 +33,7 @@ def _placeholders(count: int) -> str:
 
 
 NODE_EXISTS = "SELECT 1 FROM nodes WHERE incarnation = ?"
-BEGIN_CLAIM = """
-    SELECT (SELECT min(namespace) FROM pool_entries) IS NOT NULL FROM nodes WHERE incarnation = ?"""
+BEGIN_CLAIM = f"SELECT {CLAIM_CONDITIONS} FROM nodes WHERE incarnation = ?"  # noqa: S608
 
 
 def _claim_filter_sql(of: str, *, lanes: bool, jobs: bool, namespaces: bool) -> str:

@@ -4,6 +4,7 @@ Each claim is a row. With one row per batch, the primary key would not make fire
 rescue, overlap, cancelling and lists would need a second lookup.
 """
 
+import dataclasses
 from collections import Counter
 from collections.abc import Sequence
 
@@ -42,6 +43,7 @@ from tocsin.store.sql.common.statements import DueTimer
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_waiting_run
 from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.job_changes import list_revisions
 from tocsin.store.sql.executions.since_windows import bind_claims, find_windowed
 from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
@@ -62,7 +64,7 @@ PLAN_RETRY_DELAY: Millis = MINUTE
 """The delay for a job that cannot be planned, so that it does not block others."""
 
 ROOM_RETRY_DELAY: Millis = 100
-"""When to look again whether the node has room for a large definition."""
+"""When to look again whether the node has room for a large definition, or a revision is done."""
 
 MAX_EXAMINED_FIRES = 10_000
 """A soft limit on fire times per claim, so that it ends well within the lease."""
@@ -113,9 +115,12 @@ class ClaimTransaction:
 
     def run(self) -> ClaimResult:
         """Claim due work for the node; raises ``LeaseRevoked`` if it is no longer registered."""
-        pools_in_use = self._statements.begin_claim(self._conn, self._request.incarnation)
-        if pools_in_use is None:
+        conditions = self._statements.begin_claim(self._conn, self._request.incarnation)
+        if conditions is None:
             raise LeaseRevoked(self._request.incarnation)
+        pools_in_use, has_revisions = conditions
+        if has_revisions:
+            self._exclude_revised_jobs()
         read = candidates = self._load_candidates()
         while candidates:
             candidates = self._claim_candidates(candidates)
@@ -155,6 +160,12 @@ class ClaimTransaction:
             resume_at=None if request.scope is None else min(self._left_from, default=None),
             large_definitions=self._budget.sizes,
         )
+
+    def _exclude_revised_jobs(self) -> None:
+        """Leave the jobs whose change has yet to reach some runs, and look again soon."""
+        busy = self._request.busy_jobs.union(list_revisions(self._conn))
+        self._request = dataclasses.replace(self._request, busy_jobs=busy)
+        self._retry_at = self._request.now + ROOM_RETRY_DELAY
 
     def _bind_claims(self) -> list[Claim]:
         """Give the claims their parameters and windows, and return those that are to start."""

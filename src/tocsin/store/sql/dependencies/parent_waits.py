@@ -311,7 +311,7 @@ class WaitResolver:
         )
         record_outcomes(self._tx, ended)
         self._changes.executions += ended
-        return more or len(ended) < len(others) or any(one.live for one in ended)
+        return bool(more) or len(ended) < len(others) or any(one.live for one in ended)
 
     def _skip(self, run: Execution, decision: Decision) -> Execution:
         record, reason = decision.wait, Reason.NOT_NEEDED

@@ -1,12 +1,14 @@
 """Applying a pause or an edit to the unfinished executions of a job.
 
 Any number of them can wait, so the transaction of the change reaches only the first. It stores the
-``Revision`` for the rest, which further transactions continue under the lock of the job.
+``Revision`` for the rest, which further transactions continue under the lock of the job. Until
+they have, claims leave the job alone.
 """
 
 from collections.abc import Sequence
 
 import msgspec
+import structlog
 from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, exists, func, or_, select, text, update
 
@@ -28,7 +30,7 @@ from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.deferred.tables import deferred_attempts
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
-from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE, REVISION_PREFIX, executions
 from tocsin.store.sql.executions.unfinished import (
     LockedRuns,
     lock_unfinished_executions,
@@ -38,12 +40,15 @@ from tocsin.store.sql.executions.unfinished import (
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.pools.entries import delete_entries, move_to_pool
 
+log = structlog.stdlib.get_logger("tocsin.store")
+
 MAX_REVISED = 500
 """The size of the executions that one transaction revises: see ``take_rows``."""
 
-_PREFIX = "revision/"
+MIN_REVISED = 25
+"""What each job gets of that, even if the transaction has spent it on others."""
 
-HAS_UNFINISHED_REVISION = exists().where(has_prefix(_PREFIX))
+HAS_UNFINISHED_REVISION = exists().where(has_prefix(REVISION_PREFIX))
 
 # Prebuilt: building these statements takes longer than running them.
 _PHASE = (
@@ -81,11 +86,10 @@ def begin_revision(tx: Transaction, job: Job, revision: Revision, now: Millis) -
     # is being recorded could open an incident for a deleted job.
     tx.statements.lock_unfinished(tx.conn, [job.id])
     locked = _lock_next(tx, job.id, None)
-    if not (locked.runs or locked.more):
+    if not locked.size:
         return []
-    if (earlier := _load_revision(tx.conn, job.id)) is not None:
+    if (earlier := _pop_revision(tx.conn, job.id)) is not None:
         revision = revision.combine(earlier)
-        delete_metadata(tx.conn, _PREFIX + job.id)
     return _take_step(tx, job, revision, locked, now)
 
 
@@ -93,8 +97,7 @@ def continue_revision(tx: Transaction, job_id: str, now: Millis) -> list[Executi
     """Apply a stored revision to the job's next executions; return those that it ended."""
     conn = tx.conn
     conn.execute(_LOCK_JOB, {"job_id": job_id})
-    revision = _load_revision(conn, job_id)
-    delete_metadata(conn, _PREFIX + job_id)
+    revision = _pop_revision(conn, job_id)
     job = load_jobs_by_id(conn, tx.statements, tx.cache, [job_id]).get(job_id)
     if revision is None or job is None:  # Claims cancel or postpone the runs of such a job.
         return []
@@ -103,12 +106,12 @@ def continue_revision(tx: Transaction, job_id: str, now: Millis) -> list[Executi
 
 def has_revision(conn: Connection, job_id: str) -> bool:
     """Return whether a change of a job has yet to reach some of its executions."""
-    return get_metadata(conn, _PREFIX + job_id) is not None
+    return get_metadata(conn, REVISION_PREFIX + job_id) is not None
 
 
 def list_revisions(conn: Connection) -> dict[str, str]:
     """Implement ``JobStore.list_unfinished_changes``."""
-    return list_metadata(conn, _PREFIX)
+    return list_metadata(conn, REVISION_PREFIX)
 
 
 def lock_waiting_executions(conn: Connection, ids: Sequence[str]) -> list[Execution]:
@@ -117,13 +120,19 @@ def lock_waiting_executions(conn: Connection, ids: Sequence[str]) -> list[Execut
     return _omit_started(conn, [execution_from_row(row) for row in rows])
 
 
-def _load_revision(conn: Connection, job_id: str) -> Revision | None:
-    stored = get_metadata(conn, _PREFIX + job_id)
-    return None if stored is None else msgspec.json.decode(stored, type=Revision)
+def _pop_revision(conn: Connection, job_id: str) -> Revision | None:
+    if (stored := get_metadata(conn, REVISION_PREFIX + job_id)) is None:
+        return None
+    delete_metadata(conn, REVISION_PREFIX + job_id)
+    try:
+        return msgspec.json.decode(stored, type=Revision)
+    except msgspec.DecodeError:
+        log.exception("revision.unreadable", job_id=job_id, remedy="check the job's waiting runs")
+        return None
 
 
 def _lock_next(tx: Transaction, job_id: str, after: str | None) -> LockedRuns:
-    room = max(0, MAX_REVISED - tx.revised)
+    room = max(MIN_REVISED, MAX_REVISED - tx.revised)
     locked = lock_unfinished_executions(tx.conn, job_id, room, after=after)
     tx.revised += locked.size
     return locked
@@ -144,9 +153,9 @@ def _take_step(
     if revision.edited and waiting:
         changed, revision = _apply_edit(conn, job, revision, waiting, now)
         ended += [run for run in changed if not run.live]
-    if locked.more:
-        revision = replace(revision, after=locked.runs[-1].id) if locked.runs else revision
-        swap_metadata(conn, _PREFIX + job.id, msgspec.json.encode(revision).decode())
+    if locked.more_after is not None:
+        revision = replace(revision, after=locked.more_after)
+        swap_metadata(conn, REVISION_PREFIX + job.id, msgspec.json.encode(revision).decode())
     return ended
 
 

@@ -28,12 +28,12 @@ from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.alerts.job_deadlines import request_checks
+from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
 from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.rows import (
     READ_JOB_COLUMNS,
     dump_json,
-    execution_from_row,
     last_error_kind,
 )
 from tocsin.store.sql.common.statements import DueTimer, Statements
@@ -132,8 +132,10 @@ class LockedRuns(NamedTuple):
     """Some unfinished executions of a job, oldest first."""
 
     runs: list[Execution]
+    """Without the unreadable ones."""
     size: int
-    more: bool
+    more_after: str | None
+    """The id of the last one, if more follow."""
 
 
 def lock_unfinished_executions(
@@ -142,7 +144,8 @@ def lock_unfinished_executions(
     """Lock and return a job's next unfinished executions, as far as ``take_rows`` allows."""
     values = {"job_id": job_id, "after": after or min_id_at_time(0), "limit": max_size + 1}
     rows, size, more = take_rows(conn, conn.execute(_LIVE_OF_JOB, values), max_size)
-    return LockedRuns([execution_from_row(row) for row in rows], size, more)
+    runs = list(filter(None, map(try_decode_execution, rows)))
+    return LockedRuns(runs, size, rows[-1][0] if more and rows else None)
 
 
 def load_planned_fire_times(
