@@ -111,6 +111,7 @@ async def extend(chains):
         fields = {"tags": ["etl", dialect], "metadata": {"id": dialect}}
         await chains.put(f"jobs/{dialect}", fields | NIGHTLY | LOG)
         await chains.put(f"jobs/hidden-after-{dialect}", {"after": [dialect], **COMMAND})
+    api.clock.now += 1_000  # Or a retry would be no newer than the failure.
     await chains.put("jobs/spare", ETL | LOG)
     later = await operations.send("post", f"{JOBS}/spare/trigger")
     return names | {
@@ -189,6 +190,7 @@ async def load_others(chains, kinds):
 
 
 async def list_hidden_runs(chains):
+    chains.api.clock.now += 1  # What a transaction leaves over is due a moment later.
     await chains.run_everything()
     runs = (await chains.api.get(EXECUTIONS, limit=500))["items"]
     return [(run["state"], run["reason"]) for run in runs if run["job_name"].startswith("hidden-")]
