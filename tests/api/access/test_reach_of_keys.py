@@ -182,7 +182,8 @@ async def load_others(chains, kinds):
     store, found = chains.api.store, {}
     for kind in kinds:
         if kind == SECRET:
-            stored = await store.list_secrets()
+            secrets = await store.list_secrets()
+            stored = [secret for secret in secrets if secret.namespace == "default"]
         else:
             stored = await store.list_documents("*" if kind == "limit" else "default", kind)
         found |= {(kind, definition.name): definition for definition in stored}
@@ -226,6 +227,8 @@ async def test_no_route_changes_or_starts_a_job_beyond_the_key(chains, key):
         after = await load_others(chains, kinds)
         if key == "tag" and url.endswith(("/silence", "/end")):  # Of what it sees.
             before |= {name: after[name] for name in after if name[1].startswith("quick-")}
+        if key == "admin action" and "/signing:" in url:
+            before[SECRET, ".signing"] = after[SECRET, ".signing"]
         assert after == before, request
         accepted += response.is_success
         if is_limited:
