@@ -221,3 +221,13 @@ async def test_values_that_a_newer_version_stored_reach_a_worker(api):
     assert [
         step["action"] for step in (await send(api.client, "plan", jobs=[changed]))["steps"]
     ] == ["update"]
+
+
+async def test_the_waits_of_urgent_work_for_a_worker_do_not_add_up(monkeypatch):
+    monkeypatch.setattr(pool, "MAX_WORKERS", 0)
+    monkeypatch.setattr(pool, "URGENT_WAIT", 0.05)
+    workers, scope = WorkerPool(AMPLE), CallerScope()
+    waiting = [asyncio.create_task(workers.offload_urgent(scope, int)) for _ in range(3)]
+    await asyncio.sleep(0)
+    monkeypatch.setattr(pool, "URGENT_WAIT", 3_600)  # For any wait that begins later.
+    assert await asyncio.wait_for(asyncio.gather(*waiting), 30) == [0, 0, 0]

@@ -190,9 +190,8 @@ class SqlExecutions(StoreBase, ExecutionStore):
             replaceable = list(filter(is_replaceable, unfinished))
             place = vacate_place(conn, replaceable)
             replaced = write_cancellations(conn, replaceable, Reason.REPLACED, now)
-            queued = (
-                bool(more) or len(replaced) < len(unfinished) or any(one.live for one in replaced)
-            )
+            remaining = len(unfinished) - sum(not one.live for one in replaced)
+            queued = remaining > 0 or more is not None
         if period is not None and period.supersede_as is not None and not admission.state.final:
             replaced = [*replaced, *_supersede(tx, job, period.key, period.supersede_as, now)]
         if replaced:
