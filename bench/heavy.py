@@ -13,6 +13,7 @@ import http.client
 import re
 import threading
 import time
+from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
@@ -167,7 +168,9 @@ class _Observer:
 
     def during(self, measure: str, span: range) -> list[float]:
         """Return the milliseconds of the requests that began in a span."""
-        return [value for began, value in self._samples[measure] if began in span]
+        samples = self._samples[measure]
+        first, end = (bisect_left(samples, (at,)) for at in (span.start, span.stop))
+        return [value for _, value in samples[first:end]]
 
     @contextlib.contextmanager
     def running(self) -> Iterator[None]:
