@@ -26,20 +26,17 @@ async def test_garbage_collection_pauses_during_a_batch() -> None:
     assert sys.getswitchinterval() == pytest.approx(usual)
 
 
-async def test_overlapping_batches_do_not_prevent_collection(monkeypatch):
+async def test_garbage_does_not_pile_up_during_a_long_batch():
     class Cycle:
         def __init__(self):
             self.itself = self
 
-    with tune_for_batch():
-        garbage = weakref.ref(Cycle())
-        with tune_for_batch():
-            pass
-        assert garbage() is not None
-        monkeypatch.setattr(interpreter_tuning, "MAX_PAUSE", 0)
-        with tune_for_batch():
-            pass
-        assert garbage() is None
+    with manual_clock() as clock, tune_for_batch():
+        for _ in range(2):
+            garbage = weakref.ref(Cycle())
+            assert garbage() is not None
+            await clock.advance(interpreter_tuning.MAX_PAUSE)
+            assert garbage() is None
 
 
 async def test_an_error_resumes_garbage_collection() -> None:

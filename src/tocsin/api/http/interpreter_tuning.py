@@ -4,7 +4,6 @@ import asyncio
 import gc
 import sys
 import threading
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -16,11 +15,11 @@ SWITCH_INTERVAL = 0.000_5
 TRIM_DELAY = 1.0
 """Seconds after the last batch until free memory is returned to the OS."""
 
-MAX_PAUSE = 60.0
-"""Seconds after which overlapping batches must let the collector run."""
+MAX_PAUSE = 1.0
+"""Seconds between collections during batches. Each stops the node, for longer the later it is."""
 
 _active_batches = 0
-_collected_at = 0.0
+_collection_timer: asyncio.TimerHandle | None = None
 _embedded_nodes = 0
 _trim_timer: asyncio.TimerHandle | None = None
 _saved_interval = sys.getswitchinterval()
@@ -47,13 +46,14 @@ def tune_for_batch() -> Iterator[None]:
 
     Do the work in a function, so that its objects are freed before collection resumes.
     """
-    global _active_batches, _collected_at, _saved_interval, _trim_timer  # noqa: PLW0603  # one per process
+    global _active_batches, _saved_interval, _trim_timer  # noqa: PLW0603  # one per process
     collects = gc.isenabled()
     if _active_batches == 0:
-        _saved_interval, _collected_at = sys.getswitchinterval(), time.monotonic()
+        _saved_interval = sys.getswitchinterval()
         if _embedded_nodes or not collects:
             yield  # embedded, or collection was already disabled
             return
+        _schedule_collection()
     if _trim_timer is not None:
         _trim_timer.cancel()
     _active_batches += 1
@@ -67,9 +67,19 @@ def tune_for_batch() -> Iterator[None]:
             gc.enable()
             sys.setswitchinterval(_saved_interval)
             _trim_timer = asyncio.get_running_loop().call_later(TRIM_DELAY, _trim_in_background)
-        elif time.monotonic() - _collected_at >= MAX_PAUSE:
-            gc.collect(0)
-            _collected_at = time.monotonic()
+
+
+def _schedule_collection() -> None:
+    global _collection_timer  # noqa: PLW0603  # one per process
+    if _collection_timer is not None:
+        _collection_timer.cancel()
+    _collection_timer = asyncio.get_running_loop().call_later(MAX_PAUSE, _collect_during_batch)
+
+
+def _collect_during_batch() -> None:
+    if _active_batches:
+        gc.collect(0)
+        _schedule_collection()
 
 
 def _trim_in_background() -> None:

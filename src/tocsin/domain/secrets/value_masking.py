@@ -147,18 +147,18 @@ class Mask:
 
     def mask_json(self, value: Any) -> Any:
         """Mask secrets and replace lone surrogates in the strings of a JSON value."""
-        list_forms = cache(self._list_forms)  # The shared cache may not hold them all.
+        # The shared cache may not hold all forms.
+        return self._mask_strings(value, cache(self._list_forms))
 
-        def mask(value: Any) -> Any:
-            if isinstance(value, dict):
-                return {name: mask(item) for name, item in value.items()}
-            if isinstance(value, list):
-                return [mask(item) for item in value]
-            if isinstance(value, str):
-                return self._mask(list_forms(), value).encode(errors="replace").decode()
-            return value
-
-        return mask(value)
+    def _mask_strings(self, value: Any, list_forms: Callable[[], list[_Forms]]) -> Any:
+        # A recursive closure would be a cycle, which every run leaves to the garbage collector.
+        if isinstance(value, dict):
+            return {name: self._mask_strings(item, list_forms) for name, item in value.items()}
+        if isinstance(value, list):
+            return [self._mask_strings(item, list_forms) for item in value]
+        if isinstance(value, str):
+            return self._mask(list_forms(), value).encode(errors="replace").decode()
+        return value
 
     def partial_secret_length(self, text: str) -> int:
         """Return how many characters at the end of ``text`` could be the start of a secret."""
