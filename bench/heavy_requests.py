@@ -204,8 +204,8 @@ def phases(
         for job, body in zip(firing, cycle(bodies)):
             job["target"] = {"url": url, "body": body}
         return [
-            _request("the largest jobs", "PUT", "/jobs:batch", {"jobs": firing[start : start + 20]})
-            for start in range(0, len(firing), 20)
+            _request("the largest jobs", "PUT", "/jobs:batch", {"jobs": firing[start : start + 5]})
+            for start in range(0, len(firing), 5)
         ] + [_request("while they fire", "GET", "/executions?limit=1")] * 500
 
     def keywords() -> Sequence[Request]:
