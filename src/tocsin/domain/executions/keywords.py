@@ -1,9 +1,9 @@
 """Success and failure keywords: case-sensitive text that decides whether a run succeeded."""
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache
-from typing import Any
+from typing import Any, TypeAlias
 
 from tocsin.domain.value import Value
 
@@ -12,6 +12,13 @@ SLOW_SEARCH = 5_000_000
 
 _STEP = 65_536
 """The bytes that a slow search reads at once, while no other thread can run."""
+
+Pause: TypeAlias = Callable[[], None]
+"""Is called between the steps of a slow search."""
+
+
+def _no_pause() -> None:
+    pass
 
 
 @lru_cache(maxsize=4_096)
@@ -30,7 +37,7 @@ def is_slow_search(keywords: Iterable[str], size: int) -> bool:
     return sum(len(encode_keyword(keyword)) for keyword in keywords) * size > SLOW_SEARCH
 
 
-def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
+def find_keyword(keywords: Sequence[str], data: bytes, pause: Pause = _no_pause) -> str | None:
     """Return the first of the keywords that UTF-8 text contains.
 
     The result of a slow search is kept, so that a thread can do it ahead of a transaction.
@@ -39,16 +46,17 @@ def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
         return next((key for key in keywords for form in encode_keyword(key) if form in data), None)
     kept = _cache_entry(tuple(keywords), len(data), hash(data))
     if not kept:
-        kept.append(next((key for key in keywords if _search_in_steps(key, data)), None))
+        kept.append(next((key for key in keywords if _search_in_steps(key, data, pause)), None))
     return kept[0]
 
 
-def _search_in_steps(keyword: str, data: bytes) -> bool:
-    return any(
-        data.find(form, start, start + _STEP + len(form)) >= 0
-        for form in encode_keyword(keyword)
-        for start in range(0, len(data), _STEP)
-    )
+def _search_in_steps(keyword: str, data: bytes, pause: Pause) -> bool:
+    for form in encode_keyword(keyword):
+        for start in range(0, len(data), _STEP):
+            pause()
+            if data.find(form, start, start + _STEP + len(form)) >= 0:
+                return True
+    return False
 
 
 @lru_cache(maxsize=256)
@@ -84,11 +92,13 @@ class Keywords(Value, frozen=True, kw_only=True):
         """Apply ``is_slow_search`` to both kinds."""
         return is_slow_search(self.success + self.failure, size)
 
-    def check(self, data: bytes, searched: str) -> str | None:
+    def check(self, data: bytes, searched: str, pause: Pause = _no_pause) -> str | None:
         """Return why a whole text fails the run, or ``None``."""
-        return self.error(self.search(KeywordSearch(), data, 0), searched)
+        return self.error(self.search(KeywordSearch(), data, 0, pause), searched)
 
-    def search(self, before: KeywordSearch, data: bytes, offset: int | None) -> KeywordSearch:
+    def search(
+        self, before: KeywordSearch, data: bytes, offset: int | None, pause: Pause = _no_pause
+    ) -> KeywordSearch:
         """Search a chunk that starts at ``offset``, by default after the last one.
 
         Bytes that were searched before are skipped, and no keyword spans a gap.
@@ -100,8 +110,8 @@ class Keywords(Value, frozen=True, kw_only=True):
         if start <= before.offset:
             text = bytes.fromhex(before.partial) + data[before.offset - start :]
         return KeywordSearch(
-            failure=before.failure or find_keyword(self.failure, text),
-            success=before.success or find_keyword(self.success, text) is not None,
+            failure=before.failure or find_keyword(self.failure, text, pause),
+            success=before.success or find_keyword(self.success, text, pause) is not None,
             offset=start + len(data),
             partial=self._unfinished_keyword(text).hex(),
         )

@@ -8,7 +8,7 @@ from functools import partial
 
 from tocsin.domain.executions.keywords import encode_keyword, find_keyword, is_slow_search
 from tocsin.domain.monitors.model import MonitorSpec
-from tocsin.pacing import giving_way, run_aside
+from tocsin.pacing import give_way, giving_way, run_aside
 
 GAP = "\n[…]\n".encode()
 """Marks an omitted part of a body. It has no word or number that a keyword could match."""
@@ -53,7 +53,7 @@ class KeywordScanner:
         """Do the slow searches of the body to store, so that its transaction has their results."""
         for kind in self._kinds:
             if is_slow_search(kind, len(body)):
-                await run_aside(_TURN, partial(find_keyword, kind, body))
+                await run_aside(_TURN, partial(find_keyword, kind, body, give_way))
 
     def _search(self, chunk: bytes) -> None:
         if not self._wanted:
