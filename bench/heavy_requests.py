@@ -263,7 +263,7 @@ def phases(
             _request("in a pool", "PUT", "/jobs/queued", job),
             *(
                 _request("a long queue", "POST", "/jobs/queued/trigger", body)
-                for body in [longest, {}] * int(5_000 * scale)
+                for body in [longest, {}] * int(2_000 * scale)
             ),
             *(_request("a long queue", "PATCH", "/jobs/queued", edit) for edit in edits),
             _request("a long queue", "POST", "/jobs/queued/pause"),
