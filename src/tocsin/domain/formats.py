@@ -164,7 +164,8 @@ def added_features(
 
 
 def _has_placeholder(text: str, names: str) -> bool:
-    return re.search(r"(?<!\{)(?:\{{4})*\{\{\s*" + f"(?:{names})", text) is not None
+    # The literal comes first, so that the search can skip to it.
+    return re.search(r"\{\{(?<!\{{3})(?:\{{4})*\s*" + f"(?:{names})", text) is not None
 
 
 def _matches(definition: Mapping[str, Any], selector: str, default: object) -> bool:

@@ -7,6 +7,7 @@ import pytest
 from tests.api.operations import API
 from tests.api.runners.commands import lab
 from tocsin.domain.executions import keywords
+from tocsin.domain.executions.keywords import Keywords
 
 __all__ = ["lab"]
 
@@ -60,3 +61,10 @@ async def test_the_output_of_a_command(lab, searches):
     await runner.send(run, "result", exit_code=0)
     assert await lab.outcome(execution) == ("failed", None, ["keyword"])
     assert is_aside(searches)
+
+
+def test_a_slow_search_lets_transactions_go_ahead_between_its_steps():
+    pauses = []
+    keywords = Keywords(failure=tuple(f"absent{number}" for number in range(100)))
+    assert keywords.check(b"p" * 200_000, "output", lambda: pauses.append(None)) is None
+    assert len(pauses) > 100

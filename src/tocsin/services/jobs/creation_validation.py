@@ -188,6 +188,8 @@ class CreationValidator(ScopedService):
             try:
                 fields, paused = split_paused(item) if runner else (item, False)
                 new = reader.read(fields)
+                if pacer.is_due():
+                    await pacer.pause()
                 if new.job.spec.schedule.days is not None:
                     calendars = calendars or await load_calendars(self._store, new.job.namespace)
                     new = _with_calendar(new, calendars)

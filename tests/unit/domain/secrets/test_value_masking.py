@@ -4,6 +4,7 @@ import base64
 import html
 import json
 import re
+import weakref
 from collections.abc import Callable
 from urllib.parse import quote, quote_plus
 
@@ -97,3 +98,11 @@ def test_the_longer_value_is_masked_as_a_whole() -> None:
 def test_a_short_secret_masks_no_ordinary_text_beside_a_percent_sign(secret):
     text = "HTTP 200 OK, int32, 100% done, password"
     assert Mask([secret])(text) == text
+
+
+def test_masking_json_leaves_nothing_to_the_garbage_collector():
+    mask = Mask(["hunter2"])
+    reference = weakref.ref(mask)
+    mask.mask_json({"a": ["hunter2"]})
+    del mask
+    assert reference() is None
