@@ -7,7 +7,6 @@ import pytest
 from tests.api.operations import API
 from tests.api.runners.commands import lab
 from tocsin.domain.executions import keywords
-from tocsin.domain.executions.keywords import Keywords
 
 __all__ = ["lab"]
 
@@ -19,10 +18,10 @@ def searches(monkeypatch):
     """Gets the thread of each slow search for the last keyword."""
     search, threads = keywords._search_in_steps, []
 
-    def note(keyword, data):
+    def note(keyword, data, pause):
         if keyword == "xx":
             threads.append(threading.current_thread().name)
-        return search(keyword, data)
+        return search(keyword, data, pause)
 
     keywords._cache_entry.cache_clear()
     monkeypatch.setattr(keywords, "_search_in_steps", note)
@@ -65,6 +64,6 @@ async def test_the_output_of_a_command(lab, searches):
 
 def test_a_slow_search_lets_transactions_go_ahead_between_its_steps():
     pauses = []
-    keywords = Keywords(failure=tuple(f"absent{number}" for number in range(100)))
-    assert keywords.check(b"p" * 200_000, "output", lambda: pauses.append(None)) is None
+    absent = keywords.Keywords(failure=tuple(f"absent{number}" for number in range(100)))
+    assert absent.check(b"p" * 200_000, "output", lambda: pauses.append(None)) is None
     assert len(pauses) > 100
