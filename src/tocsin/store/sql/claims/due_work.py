@@ -24,6 +24,7 @@ from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy, Overlap
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner
+from tocsin.store.sql.backfills.rows import lock_open_backfills
 from tocsin.store.sql.claims.candidates import (
     MAX_SHARED_CHILDREN,
     Candidate,
@@ -127,6 +128,7 @@ class ClaimTransaction:
         admission = self._admit_pool_waiters() if pools_in_use or self._waiters else None
         request, now = self._request, self._request.now
         if ended := self._closed:
+            self._lock_backfills_of_windows()
             record_outcomes(
                 self._tx,
                 ended,
@@ -166,6 +168,11 @@ class ClaimTransaction:
         busy = self._request.busy_jobs.union(list_revisions(self._conn))
         self._request = dataclasses.replace(self._request, busy_jobs=busy)
         self._retry_at = self._request.now + ROOM_RETRY_DELAY
+
+    def _lock_backfills_of_windows(self) -> None:
+        """Take in ``LOCK_ORDER`` what ``_bind_claims`` needs if it supersedes a rerun."""
+        if ids := self._windowed.intersection(claim.job.id for claim in self._claims):
+            lock_open_backfills(self._conn, sorted(ids))
 
     def _bind_claims(self) -> list[Claim]:
         """Give the claims their parameters and windows, and return those that are to start."""
