@@ -402,8 +402,9 @@ def test_the_fast_path_gives_the_same_plan(
     of = structs.replace(outage.job, spec=structs.replace(outage.job.spec, after=after))
     now = outage.timer.due_at + late
     around = ClaimWindow(now=now, until=now + ahead, owner="inc-a", capacity=room)
-    plan = _plan_single_fire(of, outage.timer, live, around)
-    assert plan is None or plan == _plan_all_due_fires(of, outage.timer, live, around)
+    timer = structs.replace(outage.timer, exact=of.spec.claim_when_due)
+    plan = _plan_single_fire(of, timer, live, around)
+    assert plan is None or plan == _plan_all_due_fires(of, timer, live, around)
 
 
 @pytest.mark.parametrize(

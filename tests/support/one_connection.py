@@ -9,6 +9,7 @@ from sqlalchemy import Connection
 
 from tocsin.store.sql.common.rows import PAUSE_COLUMNS
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import job_capabilities
 from tocsin.store.sql.pools.tables import pool_entries
@@ -62,6 +63,7 @@ def with_claim_schema(conn: Connection) -> Iterator[None]:
     """Temporarily add to an old schema what today's claim query reads."""
     job_capabilities.create(conn)
     pool_entries.create(conn)
+    facts.create(conn)
     conn.exec_driver_sql("ALTER TABLE executions ADD COLUMN original_fire_time BIGINT")
     conn.exec_driver_sql("ALTER TABLE executions ADD COLUMN context TEXT")
     for name in PAUSE_COLUMNS:
@@ -73,3 +75,4 @@ def with_claim_schema(conn: Connection) -> Iterator[None]:
     conn.exec_driver_sql("ALTER TABLE executions DROP COLUMN context")
     job_capabilities.drop(conn)
     pool_entries.drop(conn)
+    facts.drop(conn)

@@ -226,8 +226,10 @@ async def test_no_instant_is_left_out(api, seed):
     await receiver.trigger()
     last = api.clock.now
     api.clock.now += HOUR  # Past any backoff.
-    while await receiver.start() or receiver.running:
-        await receiver.finish()
+    for _ in range(60):  # A claim that only supersedes a run starts none, although more follow.
+        await receiver.start()
+        while receiver.running:
+            await receiver.finish()
     assert (receiver.gaps(), max(end for _, end in receiver.processed)) == ([], last)
     assert len(receiver.processed) >= 3
     if exact:

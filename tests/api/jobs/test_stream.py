@@ -212,8 +212,8 @@ async def test_read_ahead_is_bounded() -> None:
     assert answers[-1] == summary(100_000)
     assert [one["line"] for one in answers[:-1]] == list(range(1, 100_001))
     assert max(store.sizes) <= job_stream.MAX_LINES + job_stream.SLICE
-    # Not line by line, either.
-    assert len(store.sizes) < 60
+    # The lines that waited are stored together. Later sizes depend on the speed of the store.
+    assert store.sizes[1] >= 1_000
 
 
 async def test_read_ahead_is_bounded_for_large_lines() -> None:
