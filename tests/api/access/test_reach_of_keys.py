@@ -9,8 +9,7 @@ from tests.api.access.chains import API, COMMAND, DAYS, ETL, LOAD, LOG, OFTEN, P
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.operations import Operations
 from tests.api.routes import COMPAT, routes
-from tests.api.runners.schedules import NIGHTLY
-from tests.api.runners.test_crontabs import HOST
+from tests.api.runners.schedules import CRONTAB_HOST, NIGHTLY
 from tests.support.build import NOW
 from tests.support.scale import sampled
 from tocsin.domain.compat import NAMES
@@ -41,7 +40,7 @@ EDITS = [
     PROGRAM | OFTEN,
     DAYS | {"downstream": True},
     PROGRAM | {"status": "running"},
-    HOST | {"text": "@daily backup\n"},
+    CRONTAB_HOST | {"text": "@daily backup\n"},
     {"from": PERIOD},
     {"fire_time": PERIOD},
     {"since": "2020-01-01T00:00:00Z"},

@@ -6,6 +6,17 @@ from tests.api.runners.commands import RUNNERS
 NIGHTLY = {"schedule": {"cron": "0 2 * * *"}}
 BACKUP = f"{JOBS}/db-1.backup"
 
+CRONTAB_HOST = {
+    "user": "root",
+    "timezone": "Europe/Berlin",
+    "cronie": False,
+    "environment": {"LANG": "C.UTF-8"},
+    "expired_users": [],
+    "variables": {},
+    "notify_output": [],
+    "taken": [],
+}
+
 
 async def allowed(lab, name="db-1", namespace="default"):
     runner = await lab.runner(name, namespace=namespace)

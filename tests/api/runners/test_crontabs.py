@@ -6,19 +6,9 @@ import pytest
 
 from tests.api.harness import JOBS
 from tests.api.runners.commands import RUNNERS, lab, quick
+from tests.api.runners.schedules import CRONTAB_HOST
 
 __all__ = ["lab", "quick"]
-
-HOST = {
-    "user": "root",
-    "timezone": "Europe/Berlin",
-    "cronie": False,
-    "environment": {"LANG": "C.UTF-8"},
-    "expired_users": [],
-    "variables": {},
-    "notify_output": [],
-    "taken": [],
-}
 
 
 @pytest.fixture
@@ -29,7 +19,7 @@ async def runner(lab):
 
 
 async def convert(runner, text, **host):
-    return (await runner.post("crontab", json=HOST | host | {"text": text}))["lines"]
+    return (await runner.post("crontab", json=CRONTAB_HOST | host | {"text": text}))["lines"]
 
 
 def settings(line):
@@ -59,8 +49,8 @@ async def test_an_invalid_line_keeps_a_whole_system_crontab_in_cron(runner):
 
 
 async def test_conversion_is_refused_without_permission_or_past_the_limit(lab, runner):
-    await runner.post("crontab", json=HOST | {"text": "@daily a\n" * 2_001}, status=422)
-    await (await lab.runner("db-2")).post("crontab", json=HOST | {"text": ""}, status=403)
+    await runner.post("crontab", json=CRONTAB_HOST | {"text": "@daily a\n" * 2_001}, status=422)
+    await (await lab.runner("db-2")).post("crontab", json=CRONTAB_HOST | {"text": ""}, status=403)
 
 
 async def test_check_confirms_only_a_job_that_is_stored_as_sent(lab, runner):
