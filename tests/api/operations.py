@@ -75,7 +75,8 @@ class Operations:
                 await self.send("post", f"{API}/monitors/{name}/reports", {"status": "failed"})
                 return (await self.send("get", f"{collection}?subject={name}"))["items"][0]["id"]
             case "runs":
-                await self.api.run()
+                while await self.api.run():  # Samples can leave more due jobs than one claim takes.
+                    pass
                 await self.lab.create({}, name)
                 await self.lab.trigger(name)
                 return self.lab.urls[-1].rpartition("/")[2]
