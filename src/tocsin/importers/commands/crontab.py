@@ -8,13 +8,17 @@ from tocsin.importers.discovery.conditions import adapt_shell_conditions
 from tocsin.importers.discovery.crontab import DOUBLE_BACKSLASH, Crontab, scan_crontab
 from tocsin.importers.discovery.results import Machine, ScheduledCommand
 from tocsin.importers.discovery.rewrite import find_monitor_name, split_cron_stdin
-from tocsin.importers.errors import Untranslatable
+from tocsin.importers.errors import InvalidFile, Untranslatable
 from tocsin.importers.names import name_from_command, slugify
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import ImportCollector
 from tocsin.importers.shell.lists import find_outside_variables
 
 AT_BOOT = "it runs when the machine starts; leave it in cron"
+
+MAX_CROWDED_LINES = 100
+MANY_VARIABLES = 100
+"""Each command gets a copy of its variables, so only some may have more than these."""
 
 _NOT_VARIABLES = frozenset({"SHELL", "LOGNAME", "CRON_TZ", "RANDOM_DELAY"})
 """Crontab settings that are not exported: they become job fields, or cron ignores them."""
@@ -32,6 +36,11 @@ def read_crontab_commands(table: Crontab, collector: ImportCollector) -> None:
     options = collector.options
     machine = Machine(host="", zone=options.zone, program="", server=None, now=options.now)
     source = scan_crontab(table, None, machine)
+    if sum(len(line.settings) > MANY_VARIABLES for line in source.found) > MAX_CROWDED_LINES:
+        raise InvalidFile(
+            f"a crontab may have at most {MAX_CROWDED_LINES} commands with over {MANY_VARIABLES} "
+            "variables; split it"
+        )
     collector.warnings += source.warnings
     for line in source.found:
         with collector.skip_on_error(line.location):
