@@ -188,8 +188,7 @@ class CreationValidator(ScopedService):
             try:
                 fields, paused = split_paused(item) if runner else (item, False)
                 new = reader.read(fields)
-                if pacer.is_due():
-                    await pacer.pause()
+                await pacer.pause_if_due()
                 if new.job.spec.schedule.days is not None:
                     calendars = calendars or await load_calendars(self._store, new.job.namespace)
                     new = _with_calendar(new, calendars)

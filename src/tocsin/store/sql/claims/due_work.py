@@ -428,16 +428,16 @@ class ClaimTransaction:
         """
         job_id, now = plan.job_id, self._request.now
         self._replaced_jobs.add(job_id)
-        unfinished, _, more = lock_unfinished_executions(self._conn, job_id, MAX_REPLACED)
+        unfinished = lock_unfinished_executions(self._conn, job_id, MAX_REPLACED)
         live = [
             taken.execution if (taken := self._taken.pop(one.id, None)) is not None else one
-            for one in filter(is_replaceable, unfinished)
+            for one in filter(is_replaceable, unfinished.runs)
         ]
         if (place := vacate_place(self._conn, live)) is not None:
             self._inherited_places[job_id] = place
         cancelled = write_cancellations(self._conn, live, Reason.REPLACED, now)
         self._closed += [one for one in cancelled if not one.live]
-        if not (more or len(live) < len(unfinished) or any(one.live for one in cancelled)):
+        if not unfinished.has_remaining(cancelled):
             return plan
         queued = (
             replace(row, state=State.PENDING, owner=None, queued=True) if row.live else row

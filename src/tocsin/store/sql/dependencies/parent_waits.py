@@ -304,14 +304,14 @@ class WaitResolver:
     def _replace_runs(self, job_id: str) -> bool:
         """Cancel a job's runs in favour of a newer one; return whether any has yet to end."""
         conn = self._conn
-        unfinished, _, more = lock_unfinished_executions(conn, job_id, MAX_REPLACED)
-        others = [one for one in unfinished if not one.awaits_parents]
+        unfinished = lock_unfinished_executions(conn, job_id, MAX_REPLACED)
+        others = [one for one in unfinished.runs if not one.awaits_parents]
         ended = write_cancellations(
             conn, filter(is_replaceable, others), Reason.REPLACED, self._now
         )
         record_outcomes(self._tx, ended)
         self._changes.executions += ended
-        return bool(more) or len(ended) < len(others) or any(one.live for one in ended)
+        return unfinished._replace(runs=others).has_remaining(ended)
 
     def _skip(self, run: Execution, decision: Decision) -> Execution:
         record, reason = decision.wait, Reason.NOT_NEEDED

@@ -19,9 +19,8 @@ from tocsin.store.port.dependencies import (
     DependencyChanges,
     DependencyStore,
     FollowerCursor,
-    WaitingChild,
 )
-from tocsin.store.sql.common.base import read_transaction
+from tocsin.store.sql.common.base import read_method, read_transaction
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.text_parts import FORMAT
 from tocsin.store.sql.common.transaction import DependencyWork, NewLinks, Transaction
@@ -93,12 +92,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
     def count_generations_below(self, conn: Connection, job_id: str, *, limit: int) -> int:
         return count_generations_below(conn, job_id, limit=limit)
 
-    @override
-    @read_transaction
-    def list_waiting_children(
-        self, conn: Connection, parent_id: str, first: Millis, last: Millis
-    ) -> Sequence[WaitingChild]:
-        return list_waiting_children(conn, parent_id, first, last)
+    list_waiting_children = read_method(list_waiting_children)
 
     @override
     async def list_followers(

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import msgspec
 import structlog
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, delete, exists, func, or_, select, text, update
+from sqlalchemy import Connection, bindparam, delete, exists, func, or_, select, text
 
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.executions.job_changes import Revision, revise_waiting
@@ -34,6 +34,7 @@ from tocsin.store.sql.executions.tables import CLAIMED, LIVE, REVISION_PREFIX, e
 from tocsin.store.sql.executions.unfinished import (
     LockedRuns,
     lock_unfinished_executions,
+    mark_exact,
     write_cancellations,
     write_execution_states,
 )
@@ -170,8 +171,7 @@ def _apply_edit(
     changed, revision = revise_waiting(revision, job, waiting, now)
     write_execution_states(conn, changed)
     before = {run.id: run for run in waiting}
-    for ids in sorted_chunks(run.id for run in changed if run.exact and not before[run.id].exact):
-        conn.execute(update(executions).where(executions.c.id.in_(ids)).values(exact=True))
+    mark_exact(conn, (run.id for run in changed if run.exact and not before[run.id].exact))
     delete_entries(conn, [run.id for run in changed if not (run.waits_for_pool or run.deferred)])
     for run in changed:
         if before[run.id].deferred and not run.deferred:

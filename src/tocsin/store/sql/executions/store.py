@@ -186,12 +186,11 @@ class SqlExecutions(StoreBase, ExecutionStore):
         replaced: Sequence[Execution] = ()
         place, queued = None, admission.queued
         if admission.replaces:
-            unfinished, _, more = lock_unfinished_executions(conn, job_id, MAX_REPLACED)
-            replaceable = list(filter(is_replaceable, unfinished))
+            unfinished = lock_unfinished_executions(conn, job_id, MAX_REPLACED)
+            replaceable = list(filter(is_replaceable, unfinished.runs))
             place = vacate_place(conn, replaceable)
             replaced = write_cancellations(conn, replaceable, Reason.REPLACED, now)
-            remaining = len(unfinished) - sum(not one.live for one in replaced)
-            queued = remaining > 0 or more is not None
+            queued = unfinished.has_remaining(replaced)
         if period is not None and period.supersede_as is not None and not admission.state.final:
             replaced = [*replaced, *_supersede(tx, job, period.key, period.supersede_as, now)]
         if replaced:

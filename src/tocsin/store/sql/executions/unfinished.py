@@ -29,7 +29,7 @@ from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.alerts.job_deadlines import request_checks
 from tocsin.store.sql.claims.held_executions import try_decode_execution
-from tocsin.store.sql.common.ids import is_id, min_id_at_time
+from tocsin.store.sql.common.ids import FIRST_ID, is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.rows import (
     READ_JOB_COLUMNS,
@@ -137,12 +137,17 @@ class LockedRuns(NamedTuple):
     more_after: str | None
     """The id of the last one, if more follow."""
 
+    def has_remaining(self, cancelled: Iterable[Execution]) -> bool:
+        """Return whether the job has unfinished executions after some of these were cancelled."""
+        ended = sum(not run.live for run in cancelled)
+        return self.more_after is not None or ended < len(self.runs)
+
 
 def lock_unfinished_executions(
     conn: Connection, job_id: str, max_size: int, *, after: str | None = None
 ) -> LockedRuns:
     """Lock and return a job's next unfinished executions, as far as ``take_rows`` allows."""
-    values = {"job_id": job_id, "after": after or min_id_at_time(0), "limit": max_size + 1}
+    values = {"job_id": job_id, "after": after or FIRST_ID, "limit": max_size + 1}
     rows, size, more = take_rows(conn, conn.execute(_LIVE_OF_JOB, values), max_size)
     runs = list(filter(None, map(try_decode_execution, rows)))
     return LockedRuns(runs, size, rows[-1][0] if more and rows else None)
@@ -189,6 +194,12 @@ def write_execution_states(conn: Connection, changed: Sequence[Execution]) -> No
         for execution in changed
     ]
     update_rows(conn, executions, rows)
+
+
+def mark_exact(conn: Connection, execution_ids: Iterable[str]) -> None:
+    """Keep locked executions from being claimed before they are due."""
+    for ids in sorted_chunks(execution_ids):
+        conn.execute(update(executions).where(executions.c.id.in_(ids)).values(exact=True))
 
 
 def write_attempts(conn: Connection, execution: Execution) -> None:

@@ -34,6 +34,7 @@ from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.executions.unfinished import mark_exact
 from tocsin.store.sql.pools.tables import pool_buckets, pool_entries, pool_states
 from tocsin.store.sql.resources.tables import documents
 
@@ -230,8 +231,7 @@ def move_to_pool(
     if job.spec.pool is None:
         return live
     # Otherwise a retry would be claimed, and so enter the queue, before it is due.
-    for ids in sorted_chunks(run.id for run in live if not run.exact):
-        conn.execute(update(executions).where(executions.c.id.in_(ids)).values(exact=True))
+    mark_exact(conn, (run.id for run in live if not run.exact))
     running = {one.id: one for one in live if one.state is State.CLAIMED}
     for ids in sorted_chunks(running):
         for stored_id in conn.scalars(
