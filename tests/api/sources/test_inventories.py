@@ -68,6 +68,36 @@ async def test_the_settings_of_users_survive_and_those_of_the_source_cannot_be_e
     assert (found["schedule"]["every"], found["owner"]) == ("2h", None)
 
 
+@pytest.mark.parametrize(
+    ("name", "mine", "sent"),
+    [
+        ("channels", ["pager"], []),
+        ("grace", "9m", "1h"),
+        ("grace", "9m", "9m"),
+        ("title", "A", "B"),
+    ],
+)
+async def test_a_source_takes_a_field_only_after_the_user_has_cleared_it(api, name, mine, sent):
+    await send(api, entry())
+    await api.ask("PATCH", LOAD, json={name: mine, "tags": ["shared"]})
+    for fields in ({name: sent, "tags": ["shared"]}, {}, {name: sent}):
+        assert (await send(api, entry(**fields), digest="d"))["warnings"] == []
+        found = await api.get(LOAD)
+        assert (found[name], found["tags"]) == (mine, ["source:shop", "shared"])
+    await api.ask("PATCH", LOAD, json={name: None})
+    api.clock.now += 10 * MINUTE
+    assert (await send_digest(api, "d"))["entries_needed"]
+    await send(api, entry(**{name: sent}))
+    assert (await api.get(LOAD))[name] == sent
+
+
+async def test_a_source_replaces_what_only_a_report_has_set(api):
+    report = {"status": "started", "monitor": {"tags": ["source:shop"], "grace": "1m"}}
+    await api.ask("POST", f"{LOAD}/reports", status=202, json=report)
+    await send(api, entry(grace="5m"))
+    assert (await api.get(LOAD))["grace"] == "5m"
+
+
 @pytest.mark.parametrize("inactive", [[entry(enabled=False)], []], ids=["disabled", "removed"])
 @pytest.mark.parametrize("user", [None, "before", "meanwhile"])
 async def test_an_inactive_entry_is_paused_and_a_users_pause_outlasts_that(api, inactive, user):

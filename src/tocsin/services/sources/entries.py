@@ -11,7 +11,7 @@ from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.json_text import json_text
-from tocsin.domain.monitors.model import Monitor, MonitorSpec, SourceEntry
+from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec, SourceEntry
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.domain.sources.names import monitor_name, source_tag
 from tocsin.services.monitors.definitions import read_monitor
@@ -44,7 +44,10 @@ def read_entry(
     calendars: Mapping[str, OpenDays],
     now: Millis,
 ) -> EntryDefinition:
-    """Build the definition of an entry's monitor. Invalid fields are dropped with a warning."""
+    """Build the definition of an entry's monitor. Invalid fields are dropped with a warning.
+
+    A field or tag has one owner: what a user has set stays theirs until they clear it.
+    """
     key, tag = sent["key"], source_tag(source)
     own = _monitor_fields(sent)
     warnings = [problem] if (problem := sent.get("problem")) else []
@@ -52,6 +55,9 @@ def read_entry(
     kept = {} if before is None else user_fields(before)
     kept.pop("schedule", None)
     user_tags = [each for each in kept.pop("tags", ()) if each != tag]
+    is_users = before is not None and before.origin is MonitorOrigin.PERSON
+    overridden = own.keys() & kept.keys() if is_users else set()
+    own = {name: value for name, value in own.items() if name not in overridden}
     kept = {"title": default_title(key)} | kept
     spec = None
     while spec is None:
@@ -68,14 +74,15 @@ def read_entry(
             if not dropped:
                 raise
             own = {name: value for name, value in own.items() if name not in dropped}
+    own_tags = (each for each in own.get("tags", ()) if not (is_users and each in user_tags))
     entry = SourceEntry(
         source=source,
         key=key,
         fields=tuple(sorted({"schedule", *own} - {"tags"})),
-        tags=tuple(dict.fromkeys([tag, *own.get("tags", ())])),
+        tags=tuple(dict.fromkeys([tag, *own_tags])),
         enabled=sent.get("enabled") is not False,
         user_pause=None if before is None or before.entry is None else before.entry.user_pause,
-        digest="" if warnings else entry_digest(sent),
+        digest="" if warnings or overridden else entry_digest(sent),
     )
     ignored = [name for name in _monitor_fields(sent) if name not in own]
     return EntryDefinition(spec=spec, entry=entry, warnings=warnings, ignored_fields=ignored)

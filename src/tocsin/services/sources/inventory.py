@@ -38,7 +38,7 @@ BATCH = 200
 """Monitors in one transaction."""
 
 RETRY_AFTER = 40
-"""Intervals after which entries with warnings are read again: the cause may be on the server."""
+"""Intervals after which entries that are not fully in effect are read again."""
 
 MAX_WARNING = 300
 
@@ -123,7 +123,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             for monitor in removed
             if monitor.entry and monitor.entry.removed_at
         ]
-        if self._warnings:
+        if self._warnings or self.ignored_fields:
             reviews.append(now + RETRY_AFTER * self._source.interval)
         return Inventory(
             size=len(wanted),
