@@ -380,7 +380,7 @@ def test_jobs_are_found_by_name_and_id_in_a_namespace_that_the_statistics_lack(
 ) -> None:
     def work(conn: Connection) -> None:
         store, refs = Within(conn, STATEMENTS), [OLD_JOB.id, *(f"new-{n}" for n in range(200))]
-        for find in (store.find_jobs, store.find_outlines, store.measure_jobs):
+        for find in (store.find_jobs, store.resolve_jobs, store.measure_jobs):
             find("grown", refs)
         store.get_job("grown", OLD_JOB.id, now=NOW)
 

@@ -1,4 +1,4 @@
-"""Names in rules and silences match as they did with ``fnmatchcase``, in whatever steps."""
+"""Names in rules and silences match as they did with ``fnmatchcase``, with or without an index."""
 
 import random
 from fnmatch import fnmatchcase
@@ -7,10 +7,8 @@ from itertools import product
 import pytest
 
 from tests.support.scale import seeds
-from tocsin.domain.alerts import policy_matching
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
-from tocsin.domain.alerts.policy_matching import Selectors
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.selectors import SelectorIndex, SubjectSelector
 
 # The expressions of `fnmatch` can look like nested sets.
 pytestmark = pytest.mark.filterwarnings("ignore::FutureWarning")
@@ -33,6 +31,8 @@ def subject(name, tags=()):
 def assert_same(pattern, subjects):
     expected = [item for item in subjects if fnmatchcase(item.name, pattern)]
     assert SubjectSelector(names=(pattern,)).select(subjects) == expected, pattern
+    index = SelectorIndex([SubjectSelector(names=(pattern,))])
+    assert all(map(index.find_matching, expected)), pattern
 
 
 def test_every_short_class_matches_as_with_fnmatch():
@@ -53,20 +53,20 @@ def test_random_patterns_match_as_with_fnmatch(seed):
 
 
 @pytest.mark.parametrize("seed", seeds(3))
-def test_steps_and_remembered_matches_change_no_result_across_edits(seed, monkeypatch):
-    monkeypatch.setattr(policy_matching, "SMALL_COST", 40)
-    monkeypatch.setattr(policy_matching, "MAX_REMEMBERED", 4)
-    rng, scopes, versions = random.Random(seed), [], [([], Selectors([], []))]
-    for _ in range(300):
-        name = "".join(rng.choices("ab*?", k=rng.randint(1, 3)))
-        added = SubjectSelector(names=(name,), tags=("db",) * rng.randint(0, 1))
-        scopes = [*(scope for scope in scopes if rng.random() < 0.9), added]
-        rng.shuffle(scopes)
-        versions.append((scopes, Selectors(scopes, list(map(str, scopes)), versions[-1][1])))
-        # A transaction may still use a version that has been replaced.
-        listed, version = rng.choice(versions[-3:])
-        item = subject("".join(rng.choices("ab", k=2)), ("db",) * rng.randint(0, 1))
-        version.try_match(item, rng.randrange(50))
-        if rng.random() < 0.5:
-            expected = [index for index, scope in enumerate(listed) if scope.matches(item)]
-            assert version.find_matching(item) == expected
+def test_an_index_finds_the_same_filters_in_the_same_order(seed):
+    rng = random.Random(seed)
+
+    def selector():
+        patterns = ("".join(rng.choices("aaab*?", k=rng.randint(1, 12))) for _ in range(2))
+        return SubjectSelector(
+            names=tuple(patterns)[: rng.randint(0, 2)], tags=("db",) * rng.randint(0, 1)
+        )
+
+    scopes = [selector() for _ in range(100)]
+    index = SelectorIndex(scopes)
+    for _ in range(100):
+        item = subject(
+            "".join(rng.choices("aaab", k=rng.randint(1, 12))), ("db",) * rng.randint(0, 1)
+        )
+        expected = [at for at, scope in enumerate(scopes) if scope.matches(item)]
+        assert index.find_matching(item) == expected

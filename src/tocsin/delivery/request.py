@@ -17,7 +17,7 @@ from tocsin.domain.executions.model import Execution, unread_body_size
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.jobs.sizes import decoded_size
-from tocsin.domain.targets.http import BodyKind, HttpTarget, TargetAuth
+from tocsin.domain.targets.http import BodyKind, EncodedBody, HttpTarget, TargetAuth
 
 # Enum aliases for speed; see domain/value.py.
 _JSON = BodyKind.JSON
@@ -99,7 +99,7 @@ class CompiledTarget:
         """The approximate size in bytes."""
         target = self.target
         body = self._body if isinstance(self._body, bytes) else str(target.body)
-        # The target keeps the decoded body too.
+        # The target may keep the decoded body too.
         size = decoded_size(body) if target.body_kind is _JSON else len(body)
         return size + len(target.url) + sum(len(name) + len(text) for name, text in target.headers)
 
@@ -183,7 +183,9 @@ def _choose_escape(headers: Iterable[tuple[str, str]]) -> Callable[[str], str] |
     return html.escape if "xml" in declared or "html" in declared else None
 
 
-def _encode_json(value: Json) -> bytes:
+def _encode_json(value: Json | EncodedBody) -> bytes:
+    if isinstance(value, EncodedBody):
+        return value.text.encode()
     # A copy: what orjson returns holds on to a buffer of some KiB, however short it is.
     return bytes(memoryview(orjson.dumps(value)))
 

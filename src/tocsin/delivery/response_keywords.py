@@ -4,7 +4,6 @@ from tocsin.delivery.http import HttpOutcome
 from tocsin.delivery.http.excerpt import is_compressed
 from tocsin.domain.deferred.attempts import ACCEPTED
 from tocsin.domain.targets.base import Target
-from tocsin.pacing import give_way
 
 
 def find_keyword_error(outcome: HttpOutcome, target: Target) -> str | None:
@@ -14,4 +13,4 @@ def find_keyword_error(outcome: HttpOutcome, target: Target) -> str | None:
         return None
     if is_compressed(outcome.excerpt):
         return "the response is compressed, so it cannot be searched for keywords"
-    return keywords.check(outcome.excerpt.encode(errors="replace"), "response", give_way)
+    return keywords.check(outcome.excerpt.encode(errors="replace"), "response")

@@ -11,7 +11,6 @@ from tocsin.domain.calls.placeholders import SECRET, Template
 from tocsin.domain.secrets.references import SIGNING_FIELD
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.http import BasicAuth, BearerAuth, HttpTarget, TargetAuth
-from tocsin.pacing import give_way
 from tocsin.services.secrets.cache import Vault
 
 _HEADER = "target.headers."
@@ -72,7 +71,7 @@ class Credentials:
             *(value for name, value in values.items() if name.startswith(SECRET)),
             *(value.partition(" ")[2] for _, value in headers),
         )
-        return Mask(hidden, give_way)
+        return Mask(hidden)
 
 
 def _render_authorization_header(auth: TargetAuth, values: Mapping[str, str]) -> str:

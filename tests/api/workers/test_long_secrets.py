@@ -18,9 +18,9 @@ def threads(monkeypatch):
     """Gets the thread of each use of a secret's forms."""
     get, names = value_masking._cache.get, []
 
-    def note(value, pause):
+    def note(value):
         names.append(threading.current_thread().name.partition("_")[0])
-        return get(value, pause)
+        return get(value)
 
     monkeypatch.setattr(value_masking._cache, "get", note)
     return names

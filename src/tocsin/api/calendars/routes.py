@@ -28,7 +28,7 @@ from tocsin.domain.calendars.model import (
 )
 from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
-from tocsin.pacing import giving_way, run_aside
+from tocsin.pacing import run_aside
 from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
 from tocsin.services.common.scope import CallerScope
@@ -97,7 +97,7 @@ def _content_json(calendar: Calendar) -> dict[str, Any]:
         "closed_weekdays": format_weekend(calendar.open_days.weekend),
         "days": [
             {"date": format_day(day), "open": is_open, "name": name}
-            for day, (is_open, name) in giving_way(sorted(calendar.listed_days().items()))
+            for day, (is_open, name) in sorted(calendar.listed_days().items())
         ],
         "known_until": None if last is None else format_day(last),
         "library": None if calendar.holidays is None else calendar.holidays.library,

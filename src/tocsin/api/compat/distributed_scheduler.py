@@ -171,7 +171,7 @@ def schedule_json(view: JobView) -> dict[str, Json]:
         "agentUrl": None if call is None else unescape_literal(call.url),
         "httpMethod": None if call is None else call.method,
         "headers": {name: value for name, value in headers.items() if name != _AGENT},
-        "payload": None if call is None else unescape_literal(call.body),
+        "payload": None if call is None else unescape_literal(call.decode_body()),
         "retryPolicy": {
             "maxAttempts": retry.max_attempts,
             "backoffMultiplier": retry.factor,

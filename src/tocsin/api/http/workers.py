@@ -15,7 +15,6 @@ from tocsin.api.http.body import RAISE_LIMIT, SMALL_BODY, is_quick_to_parse, par
 from tocsin.api.http.interpreter_tuning import tune_for_batch
 from tocsin.api.http.responses import json_response
 from tocsin.domain.errors import InvalidInput
-from tocsin.pacing import Pacer
 from tocsin.services.workers.workspace import Workspace, run_in_turn, run_in_worker
 
 MAX_BATCH_ITEM = 3 * 1_048_576
@@ -74,15 +73,7 @@ async def read_batch(context: ApiContext, request: Request) -> AsyncIterator[Any
             try:
                 yield data
             finally:
-                await _release(data["jobs"])
-
-
-async def _release(items: list[object]) -> None:
-    """Empty a list in steps: freeing millions of objects at once would stop the node."""
-    pacer = Pacer()
-    while items:
-        items.pop()
-        await pacer.pause_if_due()
+                data["jobs"].clear()  # Before garbage collection resumes.
 
 
 async def _parse_batch(workspace: Workspace) -> Any:

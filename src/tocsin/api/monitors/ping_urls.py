@@ -31,7 +31,7 @@ from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.domain.monitors.state import ReportStatus
 from tocsin.domain.value import Value
 from tocsin.services.common.store_wait import STORE_TIMEOUT, retry_while_unavailable
-from tocsin.services.monitors.keywords import GAP, SHORT_BODY, KeywordScanner
+from tocsin.services.monitors.keywords import GAP, KeywordScanner
 from tocsin.services.monitors.ping_urls import Ping, PingResult
 from tocsin.services.monitors.schemas import MAX_BODY
 
@@ -276,6 +276,4 @@ async def _read_body(
     if scanner is not None:
         head, tail = kept[:MAX_BODY], kept[MAX_BODY:]
         kept = head + GAP + scanner.omitted_keywords(head, tail) + tail
-    if len(kept) > SHORT_BODY:
-        await (scanner or await create_scanner()).search_ahead(kept)
     return kept or None

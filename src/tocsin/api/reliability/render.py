@@ -19,7 +19,6 @@ from tocsin.domain.reliability.codec import (
 )
 from tocsin.domain.reliability.period import format_day
 from tocsin.domain.reliability.report import ReliabilityReport, ReportStats
-from tocsin.pacing import giving_way
 
 _FIGURES = tuple(stats_by_name(ReportStats()))
 _escape_name = lru_cache(maxsize=1_024)(escape_csv_cell)
@@ -39,7 +38,7 @@ def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
         ],
         "rows": [
             orjson.Fragment(orjson.dumps(row_json(row, period)))  # All at once would stop the node.
-            for row in giving_way(report.rows[:limit])
+            for row in report.rows[:limit]
         ],
         "row_count": len(report.rows),
         "worst": [row_json(row, period) for row in report.worst],
@@ -65,7 +64,7 @@ def _csv_lines_by_row(report: ReliabilityReport) -> Iterator[list[object]]:
     changes = [f"change_{name}" for name in COMPARED]
     yield ["from", "to", "kind", "namespace", "name", "tags", "deleted", *_FIGURES, *changes]
     dates = format_day(report.period.start), format_day(report.period.end - 1)
-    for row in giving_way(report.rows):
+    for row in report.rows:
         label, current = row.label, stats_by_name(row.current)
         change = stat_deltas(
             current, stats_by_name(row.previous) if row.previous.has_data else None

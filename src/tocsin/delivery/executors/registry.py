@@ -15,7 +15,6 @@ from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.caller_port import Caller, CallResult, NotStarted
 from tocsin.engine.clock import Clock
-from tocsin.pacing import give_way
 from tocsin.services.executions.masking import mask_json
 from tocsin.services.secrets.cache import Vault
 from tocsin.store.port import Claim
@@ -74,7 +73,7 @@ class ExecutorRouter:
             outcome = Outcome(error_kind=ErrorKind.PROTOCOL, error=str(error), started=False)
         duration_ms = round((self._clock.monotonic() - start) * 1_000, 3)
         error_text, details = await mask_json(
-            Mask(secrets.values(), give_way), [outcome.error, outcome.details], claim.job.namespace
+            Mask(secrets.values()), [outcome.error, outcome.details], claim.job.namespace
         )
         attempt = Attempt(
             number=len(claim.execution.attempts) + 1,

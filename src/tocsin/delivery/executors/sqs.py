@@ -17,7 +17,6 @@ from tocsin.domain.jobs.model import DeliveryMode
 from tocsin.domain.secrets.value_masking import Mask
 from tocsin.domain.targets.sqs import MAX_ATTRIBUTES, STANDARD_ATTRIBUTES, SqsTarget
 from tocsin.engine.caller_port import NotStarted
-from tocsin.pacing import give_way
 from tocsin.services.executions.masking import mask_json
 from tocsin.store.port import Claim
 
@@ -54,7 +53,7 @@ class SqsExecutor(Executor):
             raise NotStarted from None
         except SqsError as error:
             # Masked here, because a truncated secret would not be recognized later.
-            text = await mask_json(Mask(secrets.values(), give_way), str(error), job.namespace)
+            text = await mask_json(Mask(secrets.values()), str(error), job.namespace)
             return replace(error.outcome, error=text[:MAX_ERROR])
         if "MessageId" not in response:
             reason = "the response has no MessageId; check that the URL is that of an SQS queue"

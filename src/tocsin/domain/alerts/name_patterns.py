@@ -6,7 +6,7 @@ This needs no preparation, and reads each character of a pattern at most once.
 
 import re
 from bisect import bisect_left, bisect_right
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable
 from functools import lru_cache
 from itertools import accumulate
 from operator import or_
@@ -15,15 +15,19 @@ _CLASS = re.compile(r"\[(!?+)(.[^\]]*+)\]", re.DOTALL)
 _MEMBER = re.compile(r"(.)(?:-(.))?", re.DOTALL)
 
 
-def pattern_cost(names: Sequence[str]) -> int:
-    """Return the most steps that matching names as patterns takes; 0 if none has a wildcard.
+MAX_LITERAL = 8
 
-    A step is the time for a plain character, about 0.1 microseconds.
-    """
-    text = "".join(names)
-    if "[" in text:
-        return 8 * len(text)
-    return len(text) + 3 * len(names) if "*" in text or "?" in text else 0
+
+def required_literal(pattern: str) -> str:
+    """Return up to ``MAX_LITERAL`` characters that every name which matches a pattern contains."""
+    before_classes = pattern.partition("[")[0].replace("?", "*")
+    return before_classes.rstrip("*").rpartition("*")[2][-MAX_LITERAL:]
+
+
+def list_literals(name: str) -> set[str]:
+    """Return the ``required_literal`` of every pattern that a name can match."""
+    sizes = range(MAX_LITERAL + 1)
+    return {name[start : start + size] for start in range(len(name) + 1) for size in sizes}
 
 
 def matches_any(name: str, patterns: Iterable[str]) -> bool:

@@ -1,12 +1,12 @@
 """Rules, silences, and the routing of alerts to channels."""
 
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import InitVar, dataclass, field, replace
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.incident import Severity, Subject, SubjectKind, Trouble
-from tocsin.domain.alerts.policy_matching import Selectors
-from tocsin.domain.alerts.selectors import SubjectSelector
+from tocsin.domain.alerts.selectors import SelectorIndex, SubjectSelector
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule import Schedule
@@ -206,7 +206,7 @@ class Alert:
         return self.subject.paused_by_rule or self.rule.covers(self.subject)
 
 
-@dataclass(frozen=True, kw_only=True, slots=True)
+@dataclass(frozen=True, kw_only=True)
 class AlertPolicy:
     """The rules, silences and channels of a namespace."""
 
@@ -214,18 +214,12 @@ class AlertPolicy:
     silences: tuple[Silence, ...] = ()
     channels: tuple[RoutableChannel, ...] = ()
     boards: tuple[BoardRoute, ...] = ()
-    previous: InitVar["AlertPolicy | None"] = None
-    """The namespace's policy before an edit, whose matches need not be found again."""
-    selectors: Selectors = field(init=False, repr=False, compare=False)
-    """The filters of the rules, then those of the silences."""
     _times: _SilenceTimes | None = field(default=None, init=False, repr=False, compare=False)
 
-    def __post_init__(self, previous: "AlertPolicy | None") -> None:
+    @cached_property
+    def _index(self) -> SelectorIndex:
         scopes = [rule.scope for rule in self.rules] + [silence.scope for silence in self.silences]
-        names = [f"rule {rule.name}" for rule in self.rules]
-        names += [f"silence {silence.name}" for silence in self.silences]
-        before = None if previous is None else previous.selectors
-        object.__setattr__(self, "selectors", Selectors(scopes, names, before))
+        return SelectorIndex(scopes)
 
     def rule_for(self, subject: Subject) -> Rule:
         """Return the first rule that matches a job or monitor, or the default rule."""
@@ -233,7 +227,7 @@ class AlertPolicy:
 
     def _find_matching(self, subject: Subject) -> tuple[Rule, list[int]]:
         """Return a subject's rule, and the indexes of its silences."""
-        found, rules = self.selectors.find_matching(subject), len(self.rules)
+        found, rules = self._index.find_matching(subject), len(self.rules)
         rule = self.rules[found[0]] if found and found[0] < rules else DEFAULT_RULE
         return rule, [index - rules for index in found if index >= rules]
 

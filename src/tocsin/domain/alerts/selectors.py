@@ -1,10 +1,11 @@
 """The filter by which a rule or a silence selects jobs and monitors."""
 
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind
-from tocsin.domain.alerts.name_patterns import matches_any, pattern_cost
+from tocsin.domain.alerts.name_patterns import list_literals, matches_any, required_literal
 from tocsin.domain.components.problem import job_of_component
 
 
@@ -17,15 +18,11 @@ class SubjectSelector:
     """Names of jobs and monitors; ``*`` stands for any characters."""
     tags: tuple[str, ...] = ()
     """A job or monitor must have at least one of these tags."""
-    _pattern_cost: int = field(init=False, repr=False, compare=False)
+    _has_wildcards: bool = field(init=False, repr=False, compare=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "_pattern_cost", pattern_cost(self.names))
-
-    @property
-    def cost(self) -> int:
-        """The most steps that ``matches`` takes, in the unit of ``pattern_cost``."""
-        return 8 + len(self.tags) + (self._pattern_cost or len(self.names) // 4)
+        text = "".join(self.names)
+        object.__setattr__(self, "_has_wildcards", any(char in text for char in "*?["))
 
     def matches(self, subject: Subject) -> bool:
         """Whether a subject matches this filter. A backfill also does if its job does."""
@@ -39,13 +36,33 @@ class SubjectSelector:
     def _accepts(self, kind: SubjectKind, name: str) -> bool:
         if self.kinds and kind not in self.kinds:
             return False
-        if self._pattern_cost:
+        if self._has_wildcards:
             return matches_any(name, self.names)
         return not self.names or name in self.names
 
     def select(self, subjects: Iterable[Subject]) -> list[Subject]:
         """Return the matching jobs and monitors; fast even for many, and many exact names."""
-        if self.names and not self._pattern_cost:
+        if self.names and not self._has_wildcards:
             exact, component = set(self.names), SubjectKind.COMPONENT
             subjects = (item for item in subjects if item.name in exact or item.kind is component)
         return [subject for subject in subjects if self.matches(subject)]
+
+
+class SelectorIndex:
+    """Finds a subject's filters without trying all patterns, of which a policy can have 200,000."""
+
+    def __init__(self, selectors: Sequence[SubjectSelector]) -> None:
+        self._selectors = selectors
+        self._by_literal: dict[str, list[int]] = defaultdict(list)
+        for position, selector in enumerate(selectors):
+            for literal in set(map(required_literal, selector.names or ["*"])):
+                self._by_literal[literal].append(position)
+
+    def find_matching(self, subject: Subject) -> list[int]:
+        """Return the positions of the filters that a subject matches, in order."""
+        if not self._selectors:
+            return []
+        # The name of a backfill contains that of its job.
+        literals = filter(self._by_literal.__contains__, list_literals(subject.name))
+        candidates = {position for literal in literals for position in self._by_literal[literal]}
+        return [at for at in sorted(candidates) if self._selectors[at].matches(subject)]

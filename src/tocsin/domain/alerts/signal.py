@@ -64,11 +64,6 @@ class Signal:
     cause: str | None = None
     """The key that groups jobs and monitors that fail for the same reason."""
 
-    @property
-    def ends_problem(self) -> bool:
-        """Whether the end of a run replaces a job's problem, if only with being late or slow."""
-        return self.sign is SignalKind.UP or self.lasted is not None or bool(self.ends)
-
     def applies_to(self, subject: Subject) -> bool:
         """Whether a recovery concerns the problem with which its job or monitor is down."""
         is_same_run = self.execution_id in {None, subject.execution_id}

@@ -41,12 +41,11 @@ def next_check(attempt: DeferredAttempt) -> Millis | None:
 
 
 def check_timeouts(
-    run: DeferredRun, policy: AlertPolicy | None, available_since: Millis, now: Millis
+    run: DeferredRun, policy: AlertPolicy, available_since: Millis, now: Millis
 ) -> DeferredRun:
     """Apply the timeouts that have passed.
 
     ``available_since`` is the end of Tocsin's last outage, during which no report could arrive.
-    Without a ``policy``, the alert about the run's duration is left to the next review.
     """
     attempt = run.attempt
     if attempt.phase is Phase.ENDED:
@@ -64,7 +63,7 @@ def check_timeouts(
         return _on_start_timeout(run, now)
     if _has_passed(_heartbeat_deadline(attempt), now):
         return _on_heartbeat_timeout(run, now)
-    return run if policy is None else _check_duration(run, policy, now)
+    return _check_duration(run, policy, now)
 
 
 def rewind_attempt(attempt: DeferredAttempt, now: Millis) -> DeferredAttempt:

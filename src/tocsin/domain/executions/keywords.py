@@ -1,24 +1,14 @@
 """Success and failure keywords: case-sensitive text that decides whether a run succeeded."""
 
 import json
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import lru_cache
-from typing import Any, TypeAlias
+from typing import Any
 
 from tocsin.domain.value import Value
 
 SLOW_SEARCH = 5_000_000
 """Bytes times forms of keywords: up to 20 ms."""
-
-_STEP = 65_536
-"""The bytes that a slow search reads at once, while no other thread can run."""
-
-Pause: TypeAlias = Callable[[], None]
-"""Is called between the steps of a slow search."""
-
-
-def _no_pause() -> None:
-    pass
 
 
 @lru_cache(maxsize=4_096)
@@ -37,32 +27,9 @@ def is_slow_search(keywords: Iterable[str], size: int) -> bool:
     return sum(len(encode_keyword(keyword)) for keyword in keywords) * size > SLOW_SEARCH
 
 
-def find_keyword(keywords: Sequence[str], data: bytes, pause: Pause = _no_pause) -> str | None:
-    """Return the first of the keywords that UTF-8 text contains.
-
-    The result of a slow search is kept, so that a thread can do it ahead of a transaction.
-    """
-    if not is_slow_search(keywords, len(data)):
-        return next((key for key in keywords for form in encode_keyword(key) if form in data), None)
-    kept = _cache_entry(tuple(keywords), len(data), hash(data))
-    if not kept:
-        kept.append(next((key for key in keywords if _search_in_steps(key, data, pause)), None))
-    return kept[0]
-
-
-def _search_in_steps(keyword: str, data: bytes, pause: Pause) -> bool:
-    for form in encode_keyword(keyword):
-        for start in range(0, len(data), _STEP):
-            pause()
-            if data.find(form, start, start + _STEP + len(form)) >= 0:
-                return True
-    return False
-
-
-@lru_cache(maxsize=256)
-def _cache_entry(_keywords: tuple[str, ...], _length: int, _hash: int) -> list[str | None]:
-    """Return the list for a search's result. The text is no key, because it may have secrets."""
-    return []
+def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
+    """Return the first of the keywords that UTF-8 text contains."""
+    return next((key for key in keywords for form in encode_keyword(key) if form in data), None)
 
 
 def describe_mismatch(searched: str, failure_keyword: str | None) -> str:
@@ -92,13 +59,11 @@ class Keywords(Value, frozen=True, kw_only=True):
         """Apply ``is_slow_search`` to both kinds."""
         return is_slow_search(self.success + self.failure, size)
 
-    def check(self, data: bytes, searched: str, pause: Pause = _no_pause) -> str | None:
+    def check(self, data: bytes, searched: str) -> str | None:
         """Return why a whole text fails the run, or ``None``."""
-        return self.error(self.search(KeywordSearch(), data, 0, pause), searched)
+        return self.error(self.search(KeywordSearch(), data, 0), searched)
 
-    def search(
-        self, before: KeywordSearch, data: bytes, offset: int | None, pause: Pause = _no_pause
-    ) -> KeywordSearch:
+    def search(self, before: KeywordSearch, data: bytes, offset: int | None) -> KeywordSearch:
         """Search a chunk that starts at ``offset``, by default after the last one.
 
         Bytes that were searched before are skipped, and no keyword spans a gap.
@@ -110,8 +75,8 @@ class Keywords(Value, frozen=True, kw_only=True):
         if start <= before.offset:
             text = bytes.fromhex(before.partial) + data[before.offset - start :]
         return KeywordSearch(
-            failure=before.failure or find_keyword(self.failure, text, pause),
-            success=before.success or find_keyword(self.success, text, pause) is not None,
+            failure=before.failure or find_keyword(self.failure, text),
+            success=before.success or find_keyword(self.success, text) is not None,
             offset=start + len(data),
             partial=self._unfinished_keyword(text).hex(),
         )

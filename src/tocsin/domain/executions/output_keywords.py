@@ -7,18 +7,18 @@ runner's name, has a search of its own; deferred work has one source without a n
 from msgspec.structs import replace
 
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
-from tocsin.domain.executions.keywords import KeywordSearch, Pause
+from tocsin.domain.executions.keywords import KeywordSearch
 from tocsin.domain.executions.model import ErrorKind
 
 
 def search_output(
-    run: DeferredRun, data: bytes, offset: int | None, pause: Pause, source: str = ""
+    run: DeferredRun, data: bytes, offset: int | None, source: str = ""
 ) -> DeferredRun:
     """Search the next chunk of an attempt's output for its keywords."""
     keywords, searches = run.attempt.keywords, run.attempt.searches
     if keywords is None:
         return run
-    search = keywords.search(searches.get(source, KeywordSearch()), data, offset, pause)
+    search = keywords.search(searches.get(source, KeywordSearch()), data, offset)
     return update_attempt(run, searches={**searches, source: search})
 
 

@@ -36,14 +36,11 @@ _ENTRY_SIZE = 2_048
 class _Forms:
     """The spellings of one secret."""
 
-    def __init__(self, value: str, pause: Callable[[], None]) -> None:
+    def __init__(self, value: str) -> None:
         self.exact = encoded_forms(value) - {""}
         self.shortest, self.longest = min(map(len, self.exact)), max(map(len, self.exact))
         self.starts = {form[:_MIN_PREFIX] for form in self.exact if len(form) > _MIN_PREFIX}
-        self.folded: set[str] = set()
-        for form in self.exact:
-            pause()
-            self.folded.add(_fold(form))
+        self.folded = set(map(_fold, self.exact))
         self.in_urls = set(_list_decoded_forms(value))
         # A stray percent sign can form a code with the first digits of a value.
         self.tails = {
@@ -65,10 +62,10 @@ class _FormCache:
         self._size = 0
         self._lock = threading.Lock()
 
-    def get(self, value: str, pause: Callable[[], None]) -> _Forms:
+    def get(self, value: str) -> _Forms:
         if (forms := self._forms.get(value)) is not None:
             return forms
-        forms = _Forms(value, pause)
+        forms = _Forms(value)
         with self._lock:
             if self._forms.setdefault(value, forms) is forms:
                 self._size += forms.size
@@ -83,33 +80,30 @@ _cache = _FormCache()
 class Mask:
     """Masks secrets in text, including their common encodings."""
 
-    def __init__(self, values: Collection[str], pause: Callable[[], None] = lambda: None) -> None:
-        """Creating a mask is cheap. Using it calls ``pause`` between the steps of its work."""
+    def __init__(self, values: Collection[str]) -> None:
+        """Creating a mask is cheap."""
         self.values = values
         self._secrets = set(values) - {""}
         self._size = sum(map(len, self._secrets))
         self._has_spaces = any(" " in value for value in self._secrets)
-        self._pause = pause
 
     def is_slow(self, length: int) -> bool:
         """Whether masking so many characters could hold up the node. That needs a thread."""
         return self._size > _SLOW_SIZE or len(self._secrets) * length > _SLOW_SEARCH
 
     def _list_forms(self) -> list[_Forms]:
-        return [_cache.get(value, self._pause) for value in self._secrets]
+        return [_cache.get(value) for value in self._secrets]
 
     def _find_secrets(self, secrets: list[_Forms], text: str) -> Iterator[tuple[int, int]]:
         """Yield the start and end of each secret, in no order."""
         folded = _fold(text)
         for secret in secrets:
-            self._pause()
             yield from _find_all(secret.folded, folded)
         # Any other spelling in a URL has a byte of the value encoded, or a plus for its space.
         if "%" not in folded and not (self._has_spaces and "+" in folded):
             return
         decoded, starts = _decode_url(folded), list[int]()
         for secret in secrets:
-            self._pause()
             whole, tails = (list(_find_all(one, decoded)) for one in (secret.in_urls, secret.tails))
             if (whole or tails) and not starts:
                 starts = _list_starts(folded)
@@ -169,7 +163,6 @@ class Mask:
         for form in (form for secret in secrets for form in secret.exact):
             at = text.find(form[0], max(0, len(text) - len(form) + 1))
             while at >= 0 and not form.startswith(text[at:]):
-                self._pause()
                 at = text.find(form[0], at + 1)
             if at >= 0:
                 longest = max(longest, len(text) - at)

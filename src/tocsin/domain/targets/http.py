@@ -6,7 +6,7 @@ from functools import lru_cache
 from typing import Any, ClassVar, Self, TypeAlias
 from urllib.parse import urlsplit
 
-from msgspec import convert, to_builtins
+from msgspec import convert, json, to_builtins
 from msgspec.structs import asdict, replace
 from typing_extensions import override
 
@@ -46,6 +46,23 @@ BODY_FIELDS = {
 """The field of a target that holds each kind of body."""
 
 
+class EncodedBody(Value, frozen=True, eq=False):
+    """A large JSON body as its stored text, which takes as little as a twentieth of the memory."""
+
+    text: str
+
+    def decode(self) -> Json:
+        """Return the JSON value."""
+        value: Json = json.decode(self.text)
+        return value
+
+    @override
+    def __eq__(self, other: object) -> bool:
+        return other == self.decode()
+
+    __hash__ = None  # type: ignore[assignment]
+
+
 class BasicAuth(Value, tag="basic", frozen=True, kw_only=True):
     """HTTP Basic credentials (RFC 7617); both fields may contain placeholders."""
 
@@ -72,7 +89,7 @@ class HttpTarget(Target, frozen=True, kw_only=True):
     method: str = "POST"
     headers: tuple[tuple[str, str], ...] = ()
     body_kind: BodyKind = BodyKind.NONE
-    body: Json = None
+    body: Json | EncodedBody = None
     """The JSON value, the text, or the base64 text, as ``body_kind`` says."""
     timeout: Millis = 30_000
     """The timeout for one whole attempt."""
@@ -108,8 +125,12 @@ class HttpTarget(Target, frozen=True, kw_only=True):
         if self.keywords is not None:
             data |= keywords_to_json(self.keywords)
         if field := BODY_FIELDS.get(self.body_kind):
-            data[field] = self.body
+            data[field] = self.decode_body()
         return data
+
+    def decode_body(self) -> Json:
+        """Return the body as a JSON value."""
+        return self.body.decode() if isinstance(self.body, EncodedBody) else self.body
 
     @classmethod
     @override
@@ -186,7 +207,7 @@ class HttpTarget(Target, frozen=True, kw_only=True):
         for name, value in self.headers:
             yield from find_secret_refs(f"target.headers.{name}", value)
         if field := BODY_FIELDS.get(self.body_kind):
-            yield from find_secret_refs(f"target.{field}", self.body)
+            yield from find_secret_refs(f"target.{field}", self.decode_body())
         if self.auth is not None:
             for name, value in asdict(self.auth).items():
                 yield from find_secret_refs(f"target.auth.{name}", value)

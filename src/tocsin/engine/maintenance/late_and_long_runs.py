@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
 from tocsin.domain.alerts.job_signals import late_start_signal, overrun_signal
-from tocsin.domain.alerts.policy_matching import MatchBudget
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.alerts.subjects import as_subject
@@ -46,12 +45,9 @@ class OverrunDetector:
         self._overran &= running
         late: dict[str, Signal] = {}
         overran: dict[str, Signal] = {}
-        budget = MatchBudget()
         for claim, lasted in calls:
             run, job, began = claim.execution, claim.job, now - lasted
             policy, delay = policies.get(job.namespace, AlertPolicy()), began - run.due
-            if not (policy.selectors.is_small or budget.admits(policy.selectors, as_subject(job))):
-                continue
             may_overrun = lasted > least and run.id not in self._overran
             if may_overrun and (
                 signal := overrun_signal(job, began, policy, now, execution_id=run.id)

@@ -6,11 +6,10 @@ from typing import Protocol
 
 from tocsin.domain.alerts.codec import silence_from_json
 from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.policy_matching import STEP_COST
 from tocsin.domain.alerts.rules_and_silences import Silence
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.instant import Millis
-from tocsin.pacing import Pacer, cooperatively
+from tocsin.pacing import cooperatively
 from tocsin.services.alerts.incidents import load_all_subjects
 from tocsin.services.common.scope import ScopedService
 from tocsin.store.port import AlertStore, DocumentStore, JobStore, MonitorDefinitionStore
@@ -49,7 +48,7 @@ class ActiveSilenceService(ScopedService):
     ) -> Sequence[ActiveSilence]:
         """Return the silences of jobs and monitors; unknown ids are ignored."""
         scope = self._scope
-        jobs = await self._store.find_outlines(self._scope.namespace, job_ids)
+        jobs = await self._store.resolve_jobs(self._scope.namespace, job_ids)
         subjects = [as_subject(job) for job in jobs.values() if scope.can_see(job)]
         for one in monitor_ids:
             found = await self._store.find_monitor(scope.namespace, one)
@@ -96,16 +95,8 @@ async def _covering_silences(
     active: Sequence[tuple[Silence, Millis]], subjects: Sequence[Subject]
 ) -> Sequence[ActiveSilence]:
     """Return the silences that apply to any of the jobs and monitors, latest end time first."""
-    found, spent, pacer = [], 0, Pacer()
-    for silence, until in active:
-        ids: list[str] = []
-        size = max(1, STEP_COST // silence.scope.cost)
-        for start in range(0, len(subjects), size):
-            part = subjects[start : start + size]
-            ids += (subject.id for subject in silence.scope.select(part))
-            if (spent := spent + len(part) * silence.scope.cost) > STEP_COST:
-                spent = 0
-                await pacer.pause()
-        if ids:
+    found = []
+    async for silence, until in cooperatively(active):
+        if ids := [subject.id for subject in silence.scope.select(subjects)]:
             found.append(ActiveSilence(silence=silence, active_until=until, subject_ids=ids))
     return sorted(found, key=lambda one: -one.active_until)

@@ -62,7 +62,7 @@ class IncidentRetryService(ScopedService):
             DEFAULT_INTERVAL if raw is None else require_duration(raw, "interval", 0, MAX_INTERVAL)
         )
         state, subjects = await self._incidents.with_scope(self._scope).get_with_all_subjects(ref)
-        jobs = await self._store.find_outlines(
+        jobs = await self._store.resolve_jobs(
             self._scope.namespace, [one.id for one in subjects if one.kind is SubjectKind.JOB]
         )
         periods = {

@@ -100,7 +100,7 @@ class IncidentTimelineService(ScopedService):
         jobs = [
             job
             for job in (
-                await self._store.find_outlines(self._scope.namespace, ids[SubjectKind.JOB])
+                await self._store.resolve_jobs(self._scope.namespace, ids[SubjectKind.JOB])
             ).values()
             if job.status is not JobStatus.DELETED and self._scope.can_see(job)
         ]

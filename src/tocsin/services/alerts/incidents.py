@@ -120,7 +120,7 @@ class IncidentService(AuditedService[_Store]):
         """Return when each failing job or monitor of an incident last succeeded and was edited."""
         namespace = self._scope.namespace
         down = [one for one in incident.subjects if one.recovered_at is None]
-        jobs = await self._store.find_outlines(
+        jobs = await self._store.resolve_jobs(
             self._scope.namespace, [one.id for one in down if one.kind is SubjectKind.JOB]
         )
         found = {}

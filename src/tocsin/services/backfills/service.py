@@ -258,7 +258,7 @@ class BackfillService(AuditedService[_Store]):
         )
 
     async def _with_jobs(self, backfills: Sequence[Backfill]) -> list[tuple[Job, Backfill]]:
-        jobs = await self._store.find_outlines(
+        jobs = await self._store.resolve_jobs(
             self._scope.namespace, [backfill.job_id for backfill in backfills]
         )
         pairs = ((jobs.get(backfill.job_id), backfill) for backfill in backfills)

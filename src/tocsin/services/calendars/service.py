@@ -25,7 +25,7 @@ from tocsin.domain.rehearsal.calendars import rehearse_calendar
 from tocsin.domain.resources.kinds import JOB
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import mask_sensitive
-from tocsin.pacing import giving_way, run_aside
+from tocsin.pacing import run_aside
 from tocsin.services.calendars.definitions import read_calendar_and_import
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
@@ -187,7 +187,7 @@ class CalendarService(DocumentService[_Store]):
     def audit_fields(self, document: Document) -> dict[str, Any]:
         calendar = calendar_from_json(document.data)
         fields = {
-            name: list(map(mask_sensitive, giving_way(value)))
+            name: list(map(mask_sensitive, value))
             if isinstance(value, list)
             else mask_sensitive(value)
             for name, value in calendar_definition(calendar).items()

@@ -13,7 +13,6 @@ from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFo
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import mask_sensitive
-from tocsin.pacing import Pacer
 from tocsin.services.common.if_match import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.scope import AuditedService
@@ -137,9 +136,7 @@ class DocumentService(AuditedService[StoreT_co], ABC):
                 raise CapacityExceeded(
                     f"the limit of {MAX_DOCUMENTS:,} is reached; delete some", limit=f"{self.kind}s"
                 )
-            pacer = Pacer()  # With thousands of entries, each stage takes tens of milliseconds.
             content = await self.validate(name, data, before)
-            await pacer.pause_if_due()
             now = self._now()
             previous = None if before is None else before.data
             await require_format(self._store, self.kind, content.data, previous)
@@ -169,7 +166,6 @@ class DocumentService(AuditedService[StoreT_co], ABC):
                 IndirectAudit() if before is None else await self._review_users(before, after)
             )
             audit = [await self._audit_entry(action, before, after), *indirect.first]
-            await pacer.pause_if_due()
             stored = await self._store.put_document(
                 after, if_version=None if before is None else before.version, audit=audit
             )

@@ -12,7 +12,7 @@ from tocsin.domain.errors import NotFound, StoreUnavailable
 from tocsin.domain.executions.output_keywords import apply_keywords, search_output
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
-from tocsin.pacing import give_way, run_aside
+from tocsin.pacing import run_aside
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
@@ -55,7 +55,7 @@ class DeferredService:
         masker = await self.build_masker(found, secret)
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
-            run = search_output(deferred.heartbeat(run, now), data, offset, give_way)
+            run = search_output(deferred.heartbeat(run, now), data, offset)
             return masker.append(run, data, offset)
 
         return await self.update_output(found, decide, masker, len(data))
@@ -83,8 +83,8 @@ class DeferredService:
         A slow one is first tried in a thread. Its searches keep their results, so that they do not
         hold up the transaction.
         """
-        attempt, keywords = run.attempt, run.attempt.keywords
-        if masker.is_slow(size) or (keywords is not None and keywords.are_slow_to_find(size)):
+        attempt = run.attempt
+        if masker.is_slow(size):
             await run_aside(attempt.namespace, partial(decide, run, self._now()))
         return await self.update(attempt.execution_id, attempt.number, decide)
 

@@ -176,7 +176,7 @@ class RetryService(ScopedService):
         while True:
             page = await executions.page(replace(query, cursor=cursor))
             seen, cursor = seen + len(page.items), page.next
-            jobs |= await self._store.find_outlines(
+            jobs |= await self._store.resolve_jobs(
                 self._scope.namespace, list({one.job_id for one in page.items} - jobs.keys())
             )
             runnable = [run for run in page.items if is_runnable(jobs.get(run.job_id))]

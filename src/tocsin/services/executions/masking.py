@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from tocsin.domain.deferred.attempts import DeferredRun, WorkerResult, update_attempt
 from tocsin.domain.executions.output import NewOutput, OutputShare
 from tocsin.domain.secrets.value_masking import Mask
-from tocsin.pacing import give_way, run_aside
+from tocsin.pacing import run_aside
 from tocsin.services.secrets.master_key_encryption import KEY_BYTES, Cipher, DecryptionError
 
 
@@ -50,11 +50,11 @@ class ReportMasker:
     """
 
     def __init__(self, secrets: Sequence[str], token: str | None, cipher: Cipher | None) -> None:
-        self._mask = Mask(secrets if token is None else [*secrets, token], give_way)
+        self._mask = Mask(secrets if token is None else [*secrets, token])
         # Results are kept, so that a thread can compute them ahead of the transaction.
         self._mask_output = cache(self._mask)
         # The random token holds nothing back, or output would appear at random times.
-        self._count_withheld = cache(Mask(secrets, give_way).partial_secret_length)
+        self._count_withheld = cache(Mask(secrets).partial_secret_length)
         self._cipher = cipher
 
     def is_slow(self, size: int) -> bool:

@@ -158,7 +158,7 @@ class ExecutionService(AuditedService[_Store]):
         wait = await self._store.pool_wait(execution.id, now=self._now())
         if wait is None or self._scope.sees_all_jobs:
             return wait
-        jobs = await self._store.find_outlines(
+        jobs = await self._store.resolve_jobs(
             self._scope.namespace, [one.job_id for one in wait.holders]
         )
         visible = {job.id for job in jobs.values() if self._scope.can_see(job)}

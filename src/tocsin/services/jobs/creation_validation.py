@@ -16,7 +16,7 @@ from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
 from tocsin.domain.runners.managed_jobs import mark_managed
 from tocsin.domain.schedule.open_days import OpenDays
-from tocsin.pacing import Pacer
+from tocsin.pacing import cooperatively
 from tocsin.services.alerts.report_channels import require_output_channels
 from tocsin.services.calendars.lookup import load_calendars
 from tocsin.services.common.scope import ScopedService
@@ -172,14 +172,10 @@ class CreationValidator(ScopedService):
         if named := named_parents(items):
             parents = parents or ParentFinder(self._store, self._scope)
             await parents.load_ancestors(named)
-        pacer = Pacer()
-        for item in items:
-            if checked and pacer.is_due():
-                await pacer.pause()
+        async for item in cooperatively(items):
             try:
                 fields, paused = split_paused(item) if runner else (item, False)
                 new = reader.read(fields)
-                await pacer.pause_if_due()
                 if new.job.spec.schedule.days is not None:
                     calendars = calendars or await load_calendars(self._store, new.job.namespace)
                     new = _with_calendar(new, calendars)

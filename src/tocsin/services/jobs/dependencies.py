@@ -148,7 +148,7 @@ class ParentFinder:
             level = set()
             for start in range(0, len(ordered), JOBS_PER_READ):
                 some = ordered[start : start + JOBS_PER_READ]
-                found = await self._store.find_outlines(self._scope.namespace, some)
+                found = await self._store.resolve_jobs(self._scope.namespace, some)
                 for job in (job for name, job in found.items() if name == job.name):
                     if job.name in named:
                         self._found[SubjectKind.JOB, job.name] = job
@@ -219,7 +219,7 @@ class ParentFinder:
                 monitor = await self._store.find_monitor(namespace, entry.name)
                 found = None if monitor is None else monitor.monitor
             else:
-                job = (await self._store.find_outlines(namespace, [entry.name])).get(entry.name)
+                job = (await self._store.resolve_jobs(namespace, [entry.name])).get(entry.name)
                 found = job if job and job.status is not JobStatus.DELETED else None
             self._found[key] = found
         return self._found[key]

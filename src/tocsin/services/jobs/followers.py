@@ -45,11 +45,9 @@ class FollowerWalk(Generic[T]):
                 yield follower, passed
 
 
-async def stream_outlines(
-    store: JobStore, namespace: str, names: Sequence[str]
-) -> AsyncIterator[Job]:
-    """Yield the outlines of the jobs that have some names."""
+async def stream_jobs(store: JobStore, namespace: str, names: Sequence[str]) -> AsyncIterator[Job]:
+    """Yield the jobs that have some names."""
     for start in range(0, len(names), JOBS_PER_READ):
-        found = await store.find_outlines(namespace, names[start : start + JOBS_PER_READ])
+        found = await store.resolve_jobs(namespace, names[start : start + JOBS_PER_READ])
         async for job in cooperatively(found.values()):
             yield job

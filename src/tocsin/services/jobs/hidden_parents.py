@@ -91,7 +91,7 @@ class HiddenParents(ScopedService):
         if kind == MONITOR:
             found = {ref: await self._store.find_monitor(namespace, ref) for ref in refs}
             return {ref: current.monitor for ref, current in found.items() if current}
-        return await self._store.find_outlines(namespace, sorted(refs)) if refs else {}
+        return await self._store.resolve_jobs(namespace, sorted(refs)) if refs else {}
 
 
 def _conceal(value: Any, parents: _Parents) -> Any:

@@ -28,7 +28,7 @@ from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
-from tocsin.services.jobs.followers import FollowerWalk, stream_outlines
+from tocsin.services.jobs.followers import FollowerWalk, stream_jobs
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.jobs.runner_managed import may_maintain
 from tocsin.services.jobs.started_jobs import Runs, StartedJobs, StartedJobStore
@@ -139,7 +139,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
         if not ids:
             return []
         running = [child.job_id for child in await self._store.get_backfills(ids) if child.running]
-        followers = await self._store.find_outlines(self._scope.namespace, running)
+        followers = await self._store.resolve_jobs(self._scope.namespace, running)
         return self.review_action("job.cancel_backfill", followers.values(), job)
 
     async def review_edit(
@@ -209,7 +209,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
 
     def _load_jobs(self, users: Sequence[ResourceUser]) -> AsyncIterator[Job]:
         names = [user.name for user in users if user.kind == JOB]
-        return stream_outlines(self._store, self._scope.namespace, names)
+        return stream_jobs(self._store, self._scope.namespace, names)
 
     def _limit_error(self, field: str, job: Job, cause: str) -> InvalidInput:
         subject = _mention(self._scope, job)

@@ -42,7 +42,7 @@ class JobLookup(AuditedService[_StoreT_co]):
         runners = await self._store.list_runners(self._scope.namespace) if commands else ()
         found = {key: runner_warning(target, runners) for key, target in commands.items()}
         names = sorted({name for job in jobs for name in parent_job_names(job.spec)})
-        stored = await self._store.find_outlines(self._scope.namespace, names) if names else {}
+        stored = await self._store.resolve_jobs(self._scope.namespace, names) if names else {}
         parents = {name: job for name, job in stored.items() if self._scope.can_see(job)}
         for job in jobs:
             for needed in (*map(parents.get, parent_job_names(job.spec)), job):

@@ -86,7 +86,7 @@ class StartedJobs:
         waiting = await self._store.list_waiting_children(parent.id, first, last)
         for start in range(0, len(waiting), JOBS_PER_READ):
             page = waiting[start : start + JOBS_PER_READ]
-            jobs = await self._store.find_outlines(
+            jobs = await self._store.resolve_jobs(
                 parent.namespace, [child.job_id for child in page]
             )
             async for child in cooperatively(page):

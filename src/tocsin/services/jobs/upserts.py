@@ -12,7 +12,6 @@ from typing_extensions import TypedDict
 
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.jobs.model import Job, JobStatus, same_json
-from tocsin.pacing import Pacer
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import STRICT, require_object
@@ -112,7 +111,7 @@ class JobUpserter:
         )
         outcomes: dict[int, Outcome] = {}
         new: list[tuple[int, dict[str, Any]]] = []
-        starting, pacer = asyncio.Lock(), Pacer()
+        starting = asyncio.Lock()
 
         async def take(index: int, item: object) -> UpsertedJob | None:
             """Process one definition; ``None`` if it is new."""
@@ -124,8 +123,8 @@ class JobUpserter:
             if before is None and version is None and not looks_like_uuid(name):
                 new.append((index, data))
                 return None
-            async with starting:  # One validation between two pauses.
-                await pacer.pause()
+            async with starting:  # One validation per iteration of the event loop.
+                await asyncio.sleep(0)
             return await self._put_one(name, data, before, version)
 
         for start in range(0, len(items), CONCURRENCY):

@@ -230,7 +230,6 @@ async def _truncate_message(message: str, spec: MonitorSpec) -> bytes:
     if len(body) > MAX_BODY:
         await scanner.feed(body)
         body = scanner.omitted_keywords(body[-MAX_BODY:]) + body[-MAX_BODY:]
-    await scanner.search_ahead(body)
     return body
 
 

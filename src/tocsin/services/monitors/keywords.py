@@ -6,15 +6,13 @@ place. The history then also shows why a report failed.
 
 from functools import partial
 
-from tocsin.domain.executions.keywords import encode_keyword, find_keyword, is_slow_search
+from tocsin.domain.executions.keywords import encode_keyword, is_slow_search
 from tocsin.domain.monitors.model import MonitorSpec
-from tocsin.pacing import give_way, giving_way, run_aside
+from tocsin.pacing import run_aside
 
 GAP = "\n[…]\n".encode()
 """Marks an omitted part of a body. It has no word or number that a keyword could match."""
 
-SHORT_BODY = 16_384
-"""No search of so many bytes is slow: a list has at most 100 keywords, of three forms each."""
 
 _TURN = "*keywords"
 """The slow searches of all monitors take turns, because a ping's namespace is not known yet."""
@@ -49,19 +47,13 @@ class KeywordScanner:
         else:
             self._search(chunk)
 
-    async def search_ahead(self, body: bytes) -> None:
-        """Do the slow searches of the body to store, so that its transaction has their results."""
-        for kind in self._kinds:
-            if is_slow_search(kind, len(body)):
-                await run_aside(_TURN, partial(find_keyword, kind, body, give_way))
-
     def _search(self, chunk: bytes) -> None:
         if not self._wanted:
             return
         text = self._overlap + chunk
         self._overlap = text[-self._longest :]
         for kind in self._wanted.copy():
-            if found := next((form for form in giving_way(kind) if form in text), None):
+            if found := next((form for form in kind if form in text), None):
                 self._found.append(found)
                 self._wanted.remove(kind)
 

@@ -272,10 +272,10 @@ class DraftStore:
         found.update((one, self._written_jobs[one]) for one in names if one in self._written_jobs)
         return {name: job for name, job in found.items() if job.status is not JobStatus.DELETED}
 
-    async def find_outlines(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
+    async def resolve_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
         """Find jobs by name, as the draft has written them, or by id."""
         unwritten = [ref for ref in refs if ref not in self._written_jobs]
-        found = await self._store.find_outlines(namespace, unwritten) if unwritten else {}
+        found = await self._store.resolve_jobs(namespace, unwritten) if unwritten else {}
         written = (self._written_jobs[ref] for ref in refs if ref in self._written_jobs)
         return found | {job.name: job for job in written if job.status is not JobStatus.DELETED}
 

@@ -30,7 +30,6 @@ from tocsin.domain.runners.run_admission import replace_on_runner
 from tocsin.domain.secrets.references import SecretNotReadYet, SecretUnavailable
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.group_commit import GroupCommit
-from tocsin.pacing import give_way
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.executions.deferred_reports import DeferredService
 from tocsin.services.runners.early_takes import EarlyRunRequests
@@ -233,7 +232,7 @@ class CommandRunService:
 
         def decide(run: DeferredRun, now: Millis) -> DeferredRun:
             run = command_runs.heartbeat(run, runner.name, now)
-            run = search_output(run, data, offset, give_way, runner.name)
+            run = search_output(run, data, offset, runner.name)
             if run.attempt.worker != ALL_RUNNERS:
                 return masker.append(run, data, offset)
             lines = command_runs.prefix_output_lines(run, runner.name, data, offset)

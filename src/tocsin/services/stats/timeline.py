@@ -15,7 +15,7 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.zones import zone_names
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.stats.fire_counts import FireCounter
-from tocsin.pacing import Pacer, cooperatively
+from tocsin.pacing import cooperatively
 from tocsin.services.common.scope import ScopedService
 from tocsin.services.stats.timeline_rows import TimeAxis, TimelineRows, read_timeline_rows
 from tocsin.store.port import (
@@ -236,7 +236,6 @@ async def _list_fires(
             queue.append((fire_time, number, job))
     heapify(queue)
     fires: list[ListedFire] = []
-    pacer = Pacer()
     while queue and len(fires) < MAX_LISTED_FIRES:
         fire_time, number, job = queue[0]
         fires.append(ListedFire(job=job, fire_time=fire_time))
@@ -246,5 +245,4 @@ async def _list_fires(
             heappop(queue)
         else:
             heapreplace(queue, (following, number, job))
-        await pacer.pause_if_due()
     return fires

@@ -84,7 +84,7 @@ class TimelinePeriodService(ScopedService):
         if job is not None:
             return list(job_pause_periods(noted, {job.id: job}))
         ids = {entry.subject.id for entry in noted if entry.subject.id is not None}
-        jobs = await self._store.find_outlines(self._scope.namespace, list(ids))
+        jobs = await self._store.resolve_jobs(self._scope.namespace, list(ids))
         return list(
             job_pause_periods(
                 noted, {key: one for key, one in jobs.items() if self._scope.can_see(one)}

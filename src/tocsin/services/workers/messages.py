@@ -1,16 +1,12 @@
 """The messages between a node and its worker, which call each other's functions in turn."""
 
-import io
 import pickle
 import socket
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
-from typing_extensions import Buffer, override
-
 from tocsin.domain.schedule.zone_rules import ZoneRules
-from tocsin.pacing import give_way
 
 
 class Call(NamedTuple):
@@ -37,20 +33,6 @@ def is_own_error(error: Exception) -> bool:
     return type(error).__module__.startswith("tocsin.")
 
 
-class _PacedStream(socket.SocketIO):
-    """A socket that lets the node's transactions finish between the frames of a long message."""
-
-    @override
-    def readinto(self, buffer: Buffer, /) -> int | None:
-        give_way()
-        return super().readinto(buffer)
-
-    @override
-    def write(self, buffer: Buffer, /) -> int | None:
-        give_way()
-        return super().write(buffer)
-
-
 class Connection:
     """One end of a private socket pair. Its methods block.
 
@@ -60,8 +42,8 @@ class Connection:
 
     def __init__(self, end: socket.socket) -> None:
         self._socket = end
-        self._reader = io.BufferedReader(_PacedStream(end, "rb"))
-        self._writer = io.BufferedWriter(_PacedStream(end, "wb"))
+        self._reader = end.makefile("rb")
+        self._writer = end.makefile("wb")
 
     def send(self, message: Message) -> None:
         """Send a message; raises ``OSError`` if the other process has ended."""

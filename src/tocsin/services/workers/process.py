@@ -1,5 +1,6 @@
 """A node's handle of one worker process."""
 
+import asyncio
 import os
 import socket
 import subprocess
@@ -8,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from tocsin.domain.schedule.zone_rules import ZoneRules
-from tocsin.pacing import run_paced
 from tocsin.services.workers.messages import Connection, Message
 
 # Not `multiprocessing`, which would import the main module of a program that embeds Tocsin.
@@ -49,7 +49,7 @@ class WorkerProcess:
         """Send a message and return the next one; raises ``ChildProcessError`` if it has ended."""
         if self._stopped:
             raise ChildProcessError("was stopped")
-        return await run_paced(self._thread, lambda: self._exchange(message))
+        return await asyncio.wrap_future(self._thread.submit(self._exchange, message))
 
     def stop(self) -> None:
         """Kill the process without waiting for it."""

@@ -56,7 +56,7 @@ class ChildReader(Protocol):
     """The search for the jobs that wait for a job or monitor."""
 
     async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
-        """List the outlines of the jobs whose ``after`` names a job or monitor, oldest first."""
+        """List the jobs whose ``after`` names a job or monitor, oldest first."""
 
     async def count_generations_below(self, job_id: str, *, limit: int) -> int:
         """Return the length of the longest chain of a job's descendants, up to ``limit``."""
@@ -64,7 +64,7 @@ class ChildReader(Protocol):
     async def list_followers(
         self, origin: Job | Monitor, cursor: FollowerCursor, *, unscheduled: bool = False
     ) -> tuple[Sequence[Follower], FollowerCursor | None]:
-        """List the outlines of as many children as fit into one read, and the next cursor.
+        """List as many children as fit into one read, and the next cursor.
 
         Below the ``origin`` of a change, these are only the jobs that inherit their schedule.
         Unreadable jobs are left out. With ``unscheduled``, only jobs without a schedule are read,

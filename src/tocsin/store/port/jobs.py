@@ -221,11 +221,8 @@ class JobStore(Protocol):
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
         """Return jobs keyed by name; unknown names are omitted."""
 
-    async def find_outlines(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
-        """Return the outline of each job that a name or id refers to. An id finds a deleted one.
-
-        An outline may lack the metadata and what a call sends, so it must not be stored or shown.
-        """
+    async def resolve_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
+        """Return the job that each name or id refers to. An id also finds a deleted one."""
 
     async def list_unfinished_batches(self) -> Mapping[str, str]:
         """Return the namespaces with a committed batch whose jobs cannot all be read yet.
@@ -243,7 +240,7 @@ class JobStore(Protocol):
         """Return a page of jobs. One of large definitions ends early."""
 
     async def list_scheduled_jobs(self, query: JobQuery) -> ScheduledJobList:
-        """List the outlines of matching jobs by next fire time, ignoring sort and cursor.
+        """List matching jobs by next fire time, ignoring sort and cursor.
 
         A list of large definitions ends early.
         """

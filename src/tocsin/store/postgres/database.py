@@ -24,7 +24,6 @@ from sqlalchemy.pool import NullPool
 
 from tocsin.domain.errors import InvalidInput, StoreError, StoreUnavailable
 from tocsin.domain.instant import Millis
-from tocsin.pacing import run_paced, with_priority
 from tocsin.store import migrations
 from tocsin.store.postgres.encoding import escape_missing_characters
 from tocsin.store.postgres.errors import is_conflict, is_read_only, translate_error
@@ -236,18 +235,16 @@ class PostgresDatabase:
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
         """Run a write transaction; each ``kind`` of write but ``bulk`` has its own threads."""
         if kind == "lease":
-            return await with_priority(self._watchdog.watch(self._write_lease(work)))
+            return await self._watchdog.watch(self._write_lease(work))
         run = partial(self._write_with_retries, work, kind == "urgent")
         if kind != "bulk":
-            return await with_priority(self._run(kind, run))
+            return await self._run(kind, run)
         async with self._bulk_turn:  # A ping then waits for the locks of at most one.
             return await self._run("user", run)
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction on a consistent snapshot."""
-        return await run_paced(
-            self._pool("read"), lambda: self._run_transaction(BEGIN_READ, work), is_read=True
-        )
+        return await self._run("read", lambda: self._run_transaction(BEGIN_READ, work))
 
     async def time(self) -> Millis:
         """Read the server's clock in a single round trip, to keep the timing error small."""

@@ -11,6 +11,7 @@ reads them.
 from collections.abc import Sequence
 
 from tocsin.domain.executions.model import State, TriggerKind
+from tocsin.domain.jobs.sizes import LARGE_SIZE
 from tocsin.store.postgres.arrays import JSON_LINES, column_types, unnest_sql
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.common.rows import (
@@ -23,7 +24,6 @@ from tocsin.store.sql.common.rows import (
 from tocsin.store.sql.common.statements import CLAIM_CONDITIONS, RESULT_COLUMNS, SUCCESS_COLUMNS
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, QUEUED, WAITING, executions
-from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import jobs, timers
 
 LOOK_AHEAD = 1_000
@@ -304,7 +304,7 @@ SET_HEALTH = f"""
     WHERE health.last_state <> excluded.last_state OR excluded.failures > 0"""  # noqa: S608
 
 READ_JOBS = f"SELECT {READ_JOB_SQL} FROM jobs WHERE id = ANY (%s::uuid[])"  # noqa: S608
-READ_SHORT_JOBS = f"{READ_JOBS} AND size <= {MAX_CACHED_SIZE}"
+READ_SHORT_JOBS = f"{READ_JOBS} AND size <= {LARGE_SIZE}"
 INSERT_JOBS = f"""
     INSERT INTO jobs ({", ".join(JOB_COLUMNS)})
     SELECT * FROM {unnest_sql(column_types(jobs, JOB_COLUMNS))}"""  # noqa: S608

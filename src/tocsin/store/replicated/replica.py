@@ -20,7 +20,6 @@ from tocsin.domain.errors import (
     StoreError,
     StoreUnavailable,
 )
-from tocsin.pacing import with_priority
 from tocsin.store.port.replication import Consensus, Peers
 from tocsin.store.replicated.checksum_schedule import BackgroundHasher
 from tocsin.store.replicated.decisions import usable_replicas
@@ -165,7 +164,7 @@ class Replica:
             raise NotLeader("this node does not lead")
         done = self._writer.add(work, first=kind in {"urgent", "lease"})
         self.status.notify_waiters()
-        return await (done if kind == "bulk" else with_priority(done))
+        return await done
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read transaction on the local replica, which may lag."""

@@ -13,7 +13,6 @@ from tocsin.store.port import Store  # noqa: TID251
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.jobs import UnfinishedBatch
 from tocsin.store.sql.access.store import SqlAccess
-from tocsin.store.sql.alerts.background_matching import BackgroundMatcher
 from tocsin.store.sql.alerts.outbox import SqlOutbox
 from tocsin.store.sql.alerts.store import SqlAlerts
 from tocsin.store.sql.backfills.store import SqlBackfills
@@ -82,8 +81,6 @@ class SqlStore(
         super().__init__(database, statements, JobCache(CACHED_JOBS, CACHED_FREQUENT_JOBS))
         self._finishing = asyncio.Lock()
         self._on_alert_work: Callable[[], None] = lambda: None
-        # The lambda looks the listener up late, because it is set afterwards.
-        self._matcher = BackgroundMatcher(self._cache.policies, lambda: self._on_alert_work())  # noqa: PLW0108
         self._on_dependency_changes: Callable[[DependencyChanges], None] = lambda _: None
 
     @override
@@ -139,5 +136,4 @@ class SqlStore(
 
     @override
     async def close(self) -> None:
-        await self._matcher.stop()
         await self._db.close()

@@ -6,6 +6,7 @@ parameter, so each statement has constant text and is prepared once.
 """
 
 from tocsin.domain.executions.model import State, TriggerKind
+from tocsin.domain.jobs.sizes import LARGE_SIZE
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,
@@ -17,7 +18,6 @@ from tocsin.store.sql.common.rows import (
 from tocsin.store.sql.common.statements import CLAIM_CONDITIONS
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
-from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.tables import timers
 
 LOOK_AHEAD = 1_000
@@ -217,7 +217,7 @@ SET_HEALTH = """
     WHERE last_state <> excluded.last_state OR excluded.failures > 0"""
 
 READ_JOBS = f"SELECT {READ_JOB_SQL} FROM jobs WHERE id IN {_LIST}"  # noqa: S608
-READ_SHORT_JOBS = f"{READ_JOBS} AND size <= {MAX_CACHED_SIZE}"
+READ_SHORT_JOBS = f"{READ_JOBS} AND size <= {LARGE_SIZE}"
 INSERT_JOB = (
     f"INSERT INTO jobs ({', '.join(JOB_COLUMNS)}) VALUES ({_placeholders(len(JOB_COLUMNS))})"  # noqa: S608
 )

@@ -10,7 +10,6 @@ from typing import TypeVar
 from sqlalchemy import Connection
 
 from tocsin.domain.instant import Millis
-from tocsin.pacing import with_priority
 from tocsin.store import migrations
 from tocsin.store.sql.common.base import WriteKind
 from tocsin.store.sql.store import SqlStore
@@ -75,7 +74,7 @@ class _SqliteDatabase:
             # The queue stays first in, first out, so neither small nor bulk writes can starve.
             async with self._bulk_turn:
                 return await self._runner.write(partial(write, is_bulk=True))
-        return await with_priority(self._runner.write(write, first=kind in {"urgent", "lease"}))
+        return await self._runner.write(write, first=kind in {"urgent", "lease"})
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction."""

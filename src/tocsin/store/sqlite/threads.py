@@ -12,7 +12,6 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Protocol, TypeAlias, TypeVar
 
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.pacing import run_paced
 
 T = TypeVar("T")
 
@@ -105,7 +104,7 @@ class ThreadRunner:
         """Run a read on a reader thread."""
         if self._reading is None:
             raise StoreUnavailable(NOT_OPEN)
-        return await run_paced(self._reading, work, is_read=True)
+        return await asyncio.get_running_loop().run_in_executor(self._reading, work)
 
     async def close(self, last: Callable[[], None]) -> None:
         """Finish pending work, call the cleanup function ``last``, and stop the threads."""

@@ -144,7 +144,9 @@ def _extract_payload(job: Job) -> Json:
     if call.body_kind is not BodyKind.TEXT:
         return None
     try:
-        sent = orjson.loads(Template.parse(str(call.body)).render(dict.fromkeys(NAMES, "0")))
+        sent = orjson.loads(
+            Template.parse(str(call.decode_body())).render(dict.fromkeys(NAMES, "0"))
+        )
     except (ValueError, KeyError):
         return None  # The body was edited elsewhere.
     return sent.get("payload") if isinstance(sent, dict) else None

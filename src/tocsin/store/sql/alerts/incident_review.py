@@ -12,7 +12,7 @@ from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentStat
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.alerts.subjects import refresh_entry
 from tocsin.domain.instant import MINUTE, Millis
-from tocsin.store.sql.alerts.incidents import REVIEW_RETRY, save_incidents, save_memberships
+from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_subjects
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents
@@ -50,15 +50,10 @@ def review_due_incidents(tx: Transaction, now: Millis) -> bool:
     reviewed, edited = [], []
     for state in states:
         policy = policies.get(state.namespace, AlertPolicy())
-        entries = down[state.id]
-        subjects = [refresh_entry(entry, infos.get(entry.id), state.namespace) for entry in entries]
-        # Each is asked for, so that all of them are matched before the next try.
-        if sum(not policies.admits(state.namespace, subject) for subject in subjects):
-            _postpone(conn, state.id, now + REVIEW_RETRY)
-            continue
         alerts, resumed = [], False
-        for stored, subject in zip(entries, subjects, strict=True):
+        for stored in down[state.id]:
             info = infos.get(stored.id)
+            subject = refresh_entry(stored, info, state.namespace)
             if subject != stored:
                 edited.append(IncidentMembership(incident_id=state.id, subject=subject))
                 resumed |= stored.paused_by_rule and not subject.paused_by_rule

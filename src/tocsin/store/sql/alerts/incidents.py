@@ -27,8 +27,8 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
 
-REVIEW_RETRY: Millis = 5 * SECOND
-"""How long a review is postponed while its subjects are matched against a large policy."""
+REVIEW_MARGIN: Millis = 10 * SECOND
+"""Whoever requested a review may have read the clock this much later than the next writer."""
 
 _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
     incidents.c.id.in_(bindparam("ids", expanding=True))
@@ -169,11 +169,8 @@ def save_incidents(
         after, scheduled, review_at = reconcile_outbox(
             state, entries, policy, errors, now, last_open=(last_open or {}).get(state.id)
         )
-        if review_at is not None and policies.is_provisional(namespace):
-            review_at = min(review_at, now + REVIEW_RETRY)
-        soon = now + 2 * REVIEW_RETRY  # The review may have read the clock later than this caller.
-        if not reviewed and old and old.look_at is not None and old.look_at <= soon:
-            # A review that is due, or was postponed, must still happen.
+        if not reviewed and old and old.look_at is not None and old.look_at <= now + REVIEW_MARGIN:
+            # A review that is due must still happen.
             review_at = old.look_at if review_at is None else min(old.look_at, review_at)
         incident_rows.append(_incident_row(after, review_at))
         for entry in scheduled:

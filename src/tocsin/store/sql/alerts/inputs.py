@@ -112,7 +112,7 @@ def _load_job_subjects(
 ) -> dict[str, SubjectInfo]:
     found = {}
     for part in sorted_chunks(ids):
-        definitions = cache.decode_rows(statements.load_jobs(conn, part), outlines=True)
+        definitions = cache.decode_rows(statements.load_jobs(conn, part))
         found.update({key: info for key, job in definitions.items() if (info := job_info(job))})
         if unreadable := set(part) - definitions.keys():
             # A job that this node cannot decode must still raise its alert.

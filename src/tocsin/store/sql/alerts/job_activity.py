@@ -30,7 +30,7 @@ from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.deferred.rows import load_attempts
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.monitors.rows import SUBJECT
@@ -96,25 +96,24 @@ def load_recent_executions(conn: Connection, job_id: str) -> list[Execution]:
     return _decode(conn.execute(_RECENT, {"of": job_id}).all())
 
 
-def check_recoveries(
+def find_unrecovered(
     conn: Connection, cache: JobCache, ids: Collection[str], now: Millis
-) -> tuple[set[str], set[str]]:
-    """Return the jobs that are still overdue, and those whose rule takes too long to find now."""
-    overdue, unmatched = set(), set(ids)
-    for part in sorted_chunks(ids):
-        for activity in load_activities(conn, cache, part, now):
-            unmatched.remove(activity.job_id)
-            if prevents_recovery(activity, now):
-                overdue.add(activity.job_id)
-    return overdue, unmatched
+) -> set[str]:
+    """Return the jobs that are still overdue."""
+    return {
+        activity.job_id
+        for part in sorted_chunks(ids)
+        for activity in load_activities(conn, cache, part, now)
+        if prevents_recovery(activity, now)
+    }
 
 
 def load_activities(
     conn: Connection, cache: JobCache, ids: Sequence[str], now: Millis
 ) -> list[JobActivity]:
-    """Load the activity of a batch of jobs, except those whose rule takes too long to find now."""
+    """Load the activity of a batch of jobs."""
     batch = {"ids": ids}
-    definitions = load_outlines(conn, cache, ids)
+    definitions = load_jobs(conn, cache, ids)
     deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
     next_fires = {row.job_id: row for row in conn.execute(_TIMERS, batch)}
     failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}
@@ -124,8 +123,6 @@ def load_activities(
     found = []
     for job_id in ids:
         job, row = definitions.get(job_id), deadlines.get(job_id)
-        if job is not None and not policies.admits(job.namespace, as_subject(job)):
-            continue
         rule = DEFAULT_RULE if job is None else _rule_for(job, policies.get(job.namespace))
         key = (job.namespace, job.spec.pool) if job and job.spec.pool else None
         activity = JobActivity(

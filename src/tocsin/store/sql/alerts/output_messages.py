@@ -25,7 +25,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.monitors.rows import StructCodec
 
 _OUTPUT = StructCodec(RunOutput)
@@ -80,7 +80,7 @@ def _find_notifying(
         if job is None or job.version < one.job_version or job.spec.notify_output:
             candidates.append(one)
     finished = [one for one in candidates if one.attempts and one.finished_at is not None]
-    jobs = load_outlines(conn, cache, (one.job_id for one in finished))
+    jobs = load_jobs(conn, cache, (one.job_id for one in finished))
     for one in finished:
         if (job := jobs.get(one.job_id)) is not None and job.spec.notify_output:
             yield one, job

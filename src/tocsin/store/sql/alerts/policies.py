@@ -11,8 +11,6 @@ from typing_extensions import override
 
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.codec import rule_from_json, silence_from_json
-from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.policy_matching import MatchBudget
 from tocsin.domain.alerts.rules_and_silences import (
     AlertPolicy,
     BoardRoute,
@@ -29,6 +27,9 @@ from tocsin.store.sql.resources.large_documents import load_record
 from tocsin.store.sql.resources.tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
+
+FEW_DOCUMENTS = 20
+"""A policy of up to so many is read whole each time."""
 
 _KINDS = (DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE, DocumentKind.BOARD)
 _IN_POLICY = documents.c.kind.in_([kind.value for kind in _KINDS])
@@ -54,17 +55,6 @@ class StoredPolicies(Mapping[str, AlertPolicy]):
         self._conn = conn
         self._cache = cache
         self._loaded: dict[str, AlertPolicy | None] = {}
-        self._budget = MatchBudget()
-
-    def admits(self, namespace: str, subject: Subject) -> bool:
-        """Whether there is time to find a subject's rule and silences; if not, try again later."""
-        policy = self.get(namespace)
-        return policy is None or self._budget.admits(policy.selectors, subject)
-
-    def is_provisional(self, namespace: str) -> bool:
-        """Whether a subject was admitted without the latest edits, so that a review must follow."""
-        policy = self.get(namespace)
-        return policy is not None and policy.selectors in self._budget.provisional
 
     @override
     def __getitem__(self, namespace: str) -> AlertPolicy:
@@ -97,7 +87,7 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
     """Build a policy from its documents, skipping bad ones so that they cannot block all alerts."""
     before, space = cache.get(namespace), {"space": sanitize_text(namespace)}
     known, stamps = {} if before is None else before.parts, None
-    if before is not None and not before.policy.selectors.is_small:
+    if before is not None and len(known) > FEW_DOCUMENTS:
         # It may have 20 MB, so only what has changed is read.
         stamps = frozenset(filter(None, (conn.scalar(_STAMPS, space) or "").split(",")))
     if before is None or before.stamps is None or stamps is None:
@@ -133,8 +123,9 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
         silences=tuple(by_kind[DocumentKind.SILENCE]),
         boards=tuple(by_kind[DocumentKind.BOARD]),
         channels=tuple(by_kind[DocumentKind.CHANNEL]),
-        previous=None if before is None else before.policy,
     )
+    if before is not None and parts == known:
+        policy = before.policy  # It has its index already.
     cache[namespace] = CachedPolicy(policy, parts, stamps)
     return policy
 

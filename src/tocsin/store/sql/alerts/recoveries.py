@@ -15,7 +15,7 @@ from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.recovery import backfill_counts, makes_up_for, stands_for
-from tocsin.store.sql.alerts.job_activity import RECENT, check_recoveries
+from tocsin.store.sql.alerts.job_activity import RECENT, find_unrecovered
 from tocsin.store.sql.alerts.job_deadlines import (
     add_lost_periods,
     clear_deadlines,
@@ -32,7 +32,7 @@ from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
 from tocsin.store.sql.executions.unfinished import last_planned_fire
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.monitors.rows import SUBJECT
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -93,7 +93,7 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     custom = {run.job_id for run in unusual if run.is_custom and run.state is State.SUCCEEDED}
     if not custom:
         return results
-    conn, jobs = tx.conn, load_outlines(tx.conn, tx.cache, custom)
+    conn, jobs = tx.conn, load_jobs(tx.conn, tx.cache, custom)
     scheduled = {job.id for job in jobs.values() if not job.spec.schedule.is_on_demand}
     troubled = {run.job_id for run in results if run.state is State.FAILED and not run.is_custom}
     now = max(run.finished_at or 0 for run in results)
@@ -152,7 +152,7 @@ def load_earlier_failures(
 
 
 def _load_job(tx: Transaction, job_id: str) -> Job | None:
-    return load_outlines(tx.conn, tx.cache, [job_id]).get(job_id)
+    return load_jobs(tx.conn, tx.cache, [job_id]).get(job_id)
 
 
 def _load_failures(
@@ -203,20 +203,15 @@ def find_still_overdue(
 ) -> set[str]:
     """Return the jobs that a success does not recover, and have the sweep follow them up.
 
-    Unless ``any_job`` is set, a job without other due work is known to have recovered. For a job
-    whose rule takes too long to find, the question is left to ``process_signals``.
+    Unless ``any_job`` is set, a job without other due work is known to have recovered.
     """
     conn = tx.conn
     found: set[str] = set()
-    unmatched: set[str] = set()
     for part in sorted_chunks(ids):
         parameters = {"ids": part, "now": now, "long_ago": now - START_WITHIN}
         busy = part if any_job else conn.scalars(_WITH_OTHER_WORK, parameters).all()
-        overdue, unchecked = check_recoveries(conn, tx.cache, busy, now)
-        found |= overdue
-        unmatched |= unchecked
-    request_checks(conn, found | unmatched, now)
-    tx.alerts.maybe_overdue |= unmatched
+        found |= find_unrecovered(conn, tx.cache, busy, now)
+    request_checks(conn, found, now)
     return found
 
 

@@ -107,7 +107,7 @@ def request_full_sweep(tx: Transaction, at: Millis) -> None:
     work.sweep_at = min(work.sweep_at, at)
 
 
-def store_signals(conn: Connection, found: Sequence[Signal], *, min_position: Millis = 0) -> None:
+def store_signals(conn: Connection, found: Sequence[Signal]) -> None:
     """Store health changes for a later retry, preserving their order per job or monitor.
 
     Clock skew and late reports make timestamps unreliable for ordering. The caller holds the row
@@ -116,7 +116,7 @@ def store_signals(conn: Connection, found: Sequence[Signal], *, min_position: Mi
     last = _last_signal_positions(conn, {signal.id for signal in found})
     rows = []
     for signal in found:
-        position = last[signal.id] = max(signal.at, min_position, last.get(signal.id, -1) + 1)
+        position = last[signal.id] = max(signal.at, last.get(signal.id, -1) + 1)
         data = SIGNAL.dump(signal)
         rows.append(
             {"at": position, "subject_id": signal.id, "sign": signal.sign.value, "data": data}

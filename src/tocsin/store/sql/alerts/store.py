@@ -33,7 +33,6 @@ from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.page import Page
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.alerts import held_up_jobs, sweep
-from tocsin.store.sql.alerts.background_matching import BackgroundMatcher
 from tocsin.store.sql.alerts.incident_failures import load_incident_subjects, load_unsuccessful
 from tocsin.store.sql.alerts.incident_list import (
     delete_deliveries,
@@ -56,10 +55,10 @@ from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
     add_signals,
     find_alerting_subjects,
-    find_deferred_subjects,
     lock_incidents,
     next_pause_requests,
     request_full_sweep,
+    subjects_with_deferred_signals,
 )
 from tocsin.store.sql.alerts.tables import (
     CLOSED,
@@ -102,22 +101,13 @@ SWEEP_BATCH = 100
 class SqlAlerts(StoreBase, AlertStore):
     """The SQL implementation of ``AlertStore``."""
 
-    _matcher: BackgroundMatcher
-
     @override
-    async def process_alerts(
-        self, *, now: Millis, paused: Sequence[str] = ()
-    ) -> AlertProcessingResult:
-        result = await self._process_alerts(now, paused)
-        self._matcher.start()
-        return result
-
     @engine_transaction
-    def _process_alerts(
-        self, tx: Transaction, now: Millis, paused: Sequence[str]
+    def process_alerts(
+        self, tx: Transaction, *, now: Millis, paused: Sequence[str] = ()
     ) -> AlertProcessingResult:
         lock_incidents(tx.conn)
-        ids = self._matcher.find_ready_subjects(tx.conn, BATCH)
+        ids = subjects_with_deferred_signals(tx.conn, BATCH)
         done = bool(ids) and process_signals(tx, ids, now)
         if len(ids) > 1 and not done:
             # Retry individually from a varying offset, so that failures block no other subject.
@@ -126,14 +116,11 @@ class SqlAlerts(StoreBase, AlertStore):
                 faults += not process_signals(tx, [one], now)
                 if faults == MAX_FAILED_SUBJECTS:
                     break
-        # Subjects that were only postponed again are no progress.
-        more = done and len(find_deferred_subjects(tx.conn, ids)) < len(ids)
-        more |= review_due_incidents(tx, now)
+        more = review_due_incidents(tx, now) or done
         return AlertProcessingResult(more=more, pauses=next_pause_requests(tx.conn, paused))
 
     @override
     async def reconcile_alerts(self, now: Millis, *, full: bool) -> None:
-        self._matcher.expire_provisional(now)
         requested = await self._db.read(lambda conn: get_metadata(conn, FULL_SWEEP_AT))
         if int(requested or FOREVER) <= now:
             await self._db.write(lambda conn: swap_metadata(conn, FULL_SWEEP_AT, str(FOREVER)))
@@ -150,7 +137,6 @@ class SqlAlerts(StoreBase, AlertStore):
         await run(sweep.find_due_deadlines, sweep.check_deadlines)
         await run(held_up_jobs.find_held_up_runs, held_up_jobs.report_held_up_runs)
         await run(entries.find_ended_entries, entries.delete_ended_entries)
-        self._matcher.start()
 
     async def _sweep(
         self,

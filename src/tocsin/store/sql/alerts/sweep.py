@@ -17,7 +17,6 @@ from tocsin.domain.alerts.job_deadlines import START_WITHIN, grace_after_outage
 from tocsin.domain.alerts.job_signals import failure_signal
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
 from tocsin.domain.alerts.overdue_jobs import check_job
-from tocsin.domain.alerts.policy_matching import MatchBudget
 from tocsin.domain.alerts.rules_and_silences import FOREVER, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.deferred.attempts import missing_worker_signal
@@ -192,7 +191,7 @@ def _late_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> list[str]:
     oldest: dict[str, Millis] = {}
     for job_id, due in conn.execute(_DELAYED, {"by": now - least, "soon": now}):
         oldest[job_id] = min(due, oldest.get(job_id, due))
-    found, budget = [], MatchBudget()
+    found = []
     definitions = select(jobs.c.id, jobs.c.namespace, jobs.c.name, jobs.c.spec)
     for part in sorted_chunks(oldest):
         for row in conn.execute(definitions.where(jobs.c.id.in_(part))):
@@ -206,7 +205,7 @@ def _late_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> list[str]:
                 last_at=now,
             )
             policy = policies.get(row.namespace)
-            if policy is None or not budget.admits(policy.selectors, subject):
+            if policy is None:
                 continue
             late = policy.rule_for(subject).late
             if late is not None and subject.since + late <= now:

@@ -1,7 +1,6 @@
 """The last steps of a transaction, which commit a change together with the alerts it causes."""
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from collections.abc import Iterator, Sequence
 from hashlib import blake2b
 from itertools import count
 
@@ -11,11 +10,10 @@ from sqlalchemy.exc import SQLAlchemyError
 from tocsin.domain.alerts.grouping import apply_signals
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.alerts.subjects import SubjectInfo
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.incidents import request_review, save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_grouping_input, load_subjects
-from tocsin.store.sql.alerts.job_activity import check_recoveries
+from tocsin.store.sql.alerts.job_activity import find_unrecovered
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
@@ -36,13 +34,7 @@ log = structlog.stdlib.get_logger("tocsin.alerts")
 
 def update_incidents(tx: Transaction) -> None:
     """Apply a transaction's health changes to incidents, or else store them for a retry."""
-    if tx.alerts.signals:
-        new = [
-            replace(signal, unless_overdue=True)
-            if signal.id in tx.alerts.maybe_overdue and signal.ends_problem
-            else signal
-            for signal in tx.alerts.signals
-        ]
+    if new := tx.alerts.signals:
         ids = sorted({signal.id for signal in new})
         if not process_signals(tx, ids, tx.alerts.now, new=new):
             store_signals(tx.conn, new)
@@ -70,7 +62,6 @@ def process_signals(
     """Update incidents from the health changes of jobs or monitors, stored ones before ``new``.
 
     On an error, rolls back to a savepoint and returns ``False``, so the caller can still commit.
-    The changes of subjects that have yet to be matched against their policy are stored instead.
     """
     conn = tx.conn
     conn.exec_driver_sql("SAVEPOINT alarm")
@@ -80,14 +71,11 @@ def process_signals(
         signals = [*pop_deferred_signals(conn, ids), *new]
         infos = load_subjects(conn, tx.statements, tx.cache, signals)
         policies = StoredPolicies(conn, tx.cache.policies)
-        signals, unchecked = _omit_void_recoveries(tx, signals, now)
-        if postponed := unchecked | _find_unmatched(signals, infos, policies):
-            # After a retry they go to the end of the queue, or they would hide the others.
-            unmatched = [signal for signal in signals if signal.id in postponed]
-            store_signals(conn, unmatched, min_position=0 if new else now)
-            signals = [signal for signal in signals if signal.id not in postponed]
-            infos = {key: info for key, info in infos.items() if key not in postponed}
-            tx.alerts.wake |= bool(new)
+        unsure = {signal.id for signal in signals if signal.unless_overdue}
+        overdue = find_unrecovered(conn, tx.cache, unsure, now)
+        signals = [
+            signal for signal in signals if not (signal.unless_overdue and signal.id in overdue)
+        ]
         if found := describe_signals(conn, tx.cache, signals):
             stored = load_grouping_input(conn, found, infos, policies)
             result = apply_signals(
@@ -110,29 +98,6 @@ def process_signals(
         done = False
     conn.exec_driver_sql("RELEASE SAVEPOINT alarm")
     return done
-
-
-def _omit_void_recoveries(
-    tx: Transaction, signals: list[Signal], now: Millis
-) -> tuple[list[Signal], set[str]]:
-    """Apply ``Signal.unless_overdue``; also return the jobs that cannot be checked yet."""
-    ids = {signal.id for signal in signals if signal.unless_overdue}
-    overdue, unchecked = check_recoveries(tx.conn, tx.cache, ids, now)
-    kept = [signal for signal in signals if not (signal.unless_overdue and signal.id in overdue)]
-    return kept, unchecked
-
-
-def _find_unmatched(
-    signals: Sequence[Signal], infos: Mapping[str, SubjectInfo], policies: StoredPolicies
-) -> set[str]:
-    """Return the failing subjects whose rules and silences take too long to find now."""
-    return {
-        signal.id
-        for signal in signals
-        if signal.trouble is not None
-        and (info := infos.get(signal.id)) is not None
-        and not policies.admits(info.namespace, info.build_subject(signal, signal.trouble))
-    }
 
 
 def _generate_incident_ids(last: int, now: Millis, subject_id: str) -> Iterator[tuple[str, int]]:

@@ -21,7 +21,6 @@ from tocsin.store.sql.common.metadata_keys import get_metadata, list_metadata, s
 from tocsin.store.sql.common.rows import job_from_row
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.jobs.cache import row_size
-from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.jobs.streaming import stream_job_rows
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.rows import try_decode_monitor
@@ -63,7 +62,7 @@ def _read_users(
     candidates = select_job_candidates(conn, namespace, DocumentKind.CALENDAR, calendar)
     for *row, fire_at in stream_job_rows(conn, candidates.add_columns(_NEXT_FIRE)):
         with suppress(StoreCorrupt):  # The error is reported when the job is read.
-            if is_outdated((job := job_from_row(row, parse_outline)).spec.schedule, calendar, days):
+            if is_outdated((job := job_from_row(row)).spec.schedule, calendar, days):
                 cost = USER_COST + row_size(row) // 500
                 yield OutdatedUser(fire_at or MAX_INSTANT, job.id, is_job=True, cost=cost)
     watched = conn.execute(select_monitor_candidates(namespace, calendar))

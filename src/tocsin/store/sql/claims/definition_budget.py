@@ -8,13 +8,13 @@ from sqlalchemy import Connection
 
 from tocsin.domain.executions.model import unread_body_size
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.sizes import LARGE_SIZE
 from tocsin.store.port import Claim, ClaimRequest
 from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.large_rows import complete_rows, unread_size
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.jobs.cache import JobCache, row_size
-from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE
 
 MAX_DECODED = 2 << 20
 """No further definition or body is read after so many bytes of each. The largest has 5 MB."""
@@ -89,7 +89,7 @@ class DefinitionBudget:
     def reserve_body(self, execution: Row) -> bool:
         """Make room for the body of an execution's row; return ``False`` if the run must wait."""
         size, namespace = unread_body_size(execution[_INPUT]), execution[_NAMESPACE]
-        if size > MAX_WHOLE_SIZE:  # The limit on claims bounds the smaller ones.
+        if size > LARGE_SIZE:  # The limit on claims bounds the smaller ones.
             if not self._admit(execution[0], namespace, self._body_bytes):
                 return False
             self._bodies[execution[0]] = namespace, size

@@ -48,7 +48,7 @@ def cancel_forbidden_retries(
         for part in id_chunks(result.job_id for result in retries)
         for row in conn.execute(select(jobs.c.id, jobs.c.version).where(jobs.c.id.in_(part)))
     }
-    current = cache.load(conn, statements, list(versions.items()), outlines=True)
+    current = cache.load(conn, statements, list(versions.items()))
     unreadable = versions.keys() - current.keys()
     after = []
     for result in results:

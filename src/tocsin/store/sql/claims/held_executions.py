@@ -45,16 +45,11 @@ def load_claimed_rows(
 
 
 def load_jobs_for_rows(
-    conn: Connection,
-    statements: Statements,
-    cache: JobCache,
-    rows: Sequence[Row],
-    *,
-    outlines: bool = False,
+    conn: Connection, statements: Statements, cache: JobCache, rows: Sequence[Row]
 ) -> dict[str, Job]:
     """Load the jobs of claimed execution rows, omitting unreadable jobs."""
     versions = {row[1]: row[EXECUTION_WIDTH] for row in rows if row[EXECUTION_WIDTH] is not None}
-    return cache.load(conn, statements, list(versions.items()), outlines=outlines)
+    return cache.load(conn, statements, list(versions.items()))
 
 
 def try_decode_execution(row: Row) -> Execution | None:

@@ -5,7 +5,7 @@ Decoding does not validate, since this module wrote the rows. An unreadable job 
 """
 
 import json
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from collections.abc import Set as AbstractSet
 from dataclasses import asdict
 from functools import lru_cache
@@ -21,9 +21,10 @@ from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import context_from_text, context_to_text
 from tocsin.domain.jobs.codec import attempts_from_json, attempts_to_json, spec_from_json, spec_text
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, Json
+from tocsin.domain.jobs.sizes import LARGE_SIZE, decoded_size
 from tocsin.domain.json_text import json_text
 from tocsin.domain.stats.counters import ExecutionCounters
-from tocsin.pacing import give_way
+from tocsin.domain.targets.http import EncodedBody
 from tocsin.store.port import IdempotentRequest, Node
 from tocsin.store.sql.common.tables import requests
 from tocsin.store.sql.executions.tables import executions
@@ -64,6 +65,8 @@ _BY_REASON: dict[str | None, Reason | None] = {None: None} | {
 _BY_TRIGGER = {trigger.value: trigger for trigger in TriggerKind}
 _BY_STATUS = {status.value: status for status in JobStatus}
 
+_MEMBERS = msgspec.json.Decoder(dict[str, msgspec.Raw])
+
 
 # --- JSON ---------------------------------------------------------------------------------------
 
@@ -73,7 +76,6 @@ dump_json = json_text
 
 def load_json(text: str) -> Any:
     """Decode ``dump_json``'s output. Unlike orjson, msgspec keeps large integers exact."""
-    give_way()  # Every long read decodes JSON.
     try:
         return msgspec.json.decode(text)
     except (msgspec.DecodeError, ValueError):  # It rejects lone surrogates.
@@ -108,7 +110,7 @@ def job_row(job: Job, written: str | None = None) -> tuple[Any, ...]:
     )
 
 
-def job_from_row(row: Row, parse: Callable[[str], Any] = load_json) -> Job:
+def job_from_row(row: Row) -> Job:
     """Decode a job from a ``READ_JOB_COLUMNS`` row."""
     job_id, namespace, name, status, version, created_at, updated_at, spec = row[:8]
     paused_version, paused_at, paused_until, skipped_fire_at = row[8:]
@@ -117,7 +119,7 @@ def job_from_row(row: Row, parse: Callable[[str], Any] = load_json) -> Job:
             id=job_id,
             namespace=namespace,
             name=name,
-            spec=spec_from_json(parse(spec)),
+            spec=spec_from_json(parse_definition(spec)),
             status=_BY_STATUS[status],
             version=version,
             created_at=created_at,
@@ -129,6 +131,26 @@ def job_from_row(row: Row, parse: Callable[[str], Any] = load_json) -> Job:
         )
     except UNREADABLE as error:
         raise _corrupt_row_error(f"job {name!r} ({job_id})", error) from error
+
+
+def parse_definition(text: str) -> Any:
+    """Parse a stored definition. The JSON body of a large one stays encoded."""
+    if decoded_size(text) <= LARGE_SIZE:
+        return load_json(text)
+    try:
+        fields = _MEMBERS.decode(text)
+        target = _MEMBERS.decode(fields.pop("target"))
+        body = target.pop("body", None)
+        data = _decode_members(fields) | {"target": _decode_members(target)}
+    except (msgspec.DecodeError, ValueError):  # It rejects lone surrogates.
+        return load_json(text)
+    if body is not None:
+        data["target"]["body"] = EncodedBody(str(body, "utf-8"))
+    return data
+
+
+def _decode_members(members: Mapping[str, msgspec.Raw]) -> dict[str, Any]:
+    return {name: msgspec.json.decode(raw) for name, raw in members.items()}
 
 
 def job_with_status(job: Job, status: str) -> Job:

@@ -330,7 +330,7 @@ class Statements(ReportStatements, Protocol):
         """Return ``READ_JOB_COLUMNS`` rows by id, including deleted jobs."""
 
     def load_short_jobs(self, conn: Connection, ids: Sequence[str]) -> Sequence[Row]:
-        """Like ``load_jobs``, without the definitions that are longer than ``MAX_CACHED_SIZE``."""
+        """Like ``load_jobs``, without the definitions that are longer than ``LARGE_SIZE``."""
 
     def insert_jobs(self, conn: Connection, rows: Sequence[Row]) -> bool:
         """Insert job rows atomically; return ``False`` if an id or name is taken."""

@@ -54,7 +54,6 @@ class AlertWork:
     """The health changes and incident reviews that a transaction must process before it commits."""
 
     signals: list[Signal] = field(default_factory=list)
-    maybe_overdue: set[str] = field(default_factory=set)
     now: Millis = 0
     ended: list[Execution] = field(default_factory=list)
     """The executions whose output may have to be sent to a channel."""

@@ -9,7 +9,6 @@ from sqlalchemy import Connection, bindparam, delete, exists, func, select, text
 from typing_extensions import override
 
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
-from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import REVIEW_INTERVAL, DeferredAttempt, DeferredRun, Phase
 from tocsin.domain.deferred.timeouts import check_timeouts
@@ -314,8 +313,7 @@ class SqlDeferred(StoreBase, DeferredStore):
                 row = update(deferred_attempts).filter_by(execution_id=key, number=number)
                 conn.execute(row.values(check_at=now + REVIEW_INTERVAL))
                 continue
-            is_matched = run.job is None or policies.admits(namespace, as_subject(run.job))
-            policy = policies.get(namespace, AlertPolicy()) if is_matched else None
+            policy = policies.get(namespace, AlertPolicy())
             after = end_if_superseded(run)
             if misses_runner(after, now):
                 after = review_runners(after, registered(namespace), now)

@@ -25,7 +25,7 @@ from tocsin.store.sql.dependencies.edited_parents import LinkWriter, load_unfini
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
 from tocsin.store.sql.dependencies.work import has_children
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches
@@ -118,8 +118,8 @@ class ParentLinks:
         self.writer = LinkWriter(conn)
 
     def load_jobs(self, ids: Iterable[str]) -> dict[str, Job]:
-        """Load the outlines of jobs by id, omitting unreadable ones."""
-        return load_outlines(self._conn, self._cache, ids)
+        """Load jobs by id, omitting unreadable ones."""
+        return load_jobs(self._conn, self._cache, ids)
 
     def load(self, job_ids: Iterable[str]) -> dict[str, list[LinkedParent]]:
         """Load the parents of jobs, in the order of ``after``. Jobs without any are omitted."""

@@ -32,7 +32,7 @@ from tocsin.store.sql.dependencies.start_marks import (
 )
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.executions.finished_runs import record_outcomes
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.periods.reader import SqlPeriodReader
 
 CHILDREN_PER_PAGE = 200
@@ -116,7 +116,7 @@ class _Starter:
     def load_followers(self, rows: Sequence[Any]) -> dict[str, Job]:
         """Load those children that get a run, if only a skipped one."""
         ids = (row.id for row in rows if row.position == 0)
-        found = load_outlines(self._tx.conn, self._tx.cache, ids)
+        found = load_jobs(self._tx.conn, self._tx.cache, ids)
         return {job.id: job for job in found.values() if is_started_by_first_parent(job)}
 
     def reach(

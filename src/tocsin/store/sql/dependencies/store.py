@@ -14,7 +14,6 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
-from tocsin.pacing import Pacer
 from tocsin.store.port.dependencies import (
     DependencyChanges,
     DependencyStore,
@@ -56,7 +55,7 @@ from tocsin.store.sql.dependencies.work import (
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
 from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.views import load_job_views
 
 WAITS_PER_TRANSACTION = 200
@@ -82,7 +81,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
     @read_transaction
     def list_children(self, conn: Connection, parent_id: str, *, limit: int) -> Sequence[Job]:
         ids = list_child_ids(conn, parent_id, limit)
-        found = load_outlines(conn, self._cache, ids)
+        found = load_jobs(conn, self._cache, ids)
         return [found[one] for one in ids if one in found]
 
     @override
@@ -111,7 +110,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
     ) -> tuple[Sequence[Follower], FollowerCursor | None]:
         is_direct = cursor.parent_id == origin.id
         rows, rest = list_follower_rows(conn, cursor, is_direct=is_direct, unscheduled=unscheduled)
-        found = load_outlines(conn, self._cache, (row.id for row in rows))
+        found = load_jobs(conn, self._cache, (row.id for row in rows))
         followers = [
             Follower(found[row.id], row.position, row.has_children)
             for row in rows
@@ -146,12 +145,9 @@ class SqlDependencies(SqlJobs, DependencyStore):
                 work.stale += stale
             return tx.dependencies, has_backlog
 
-        pacer = Pacer()
         done, has_backlog = await self._write(check, "engine")
         if has_backlog:
             await self._check_in_turn(now)
-        elif done and done.stale and not (done.due or starts):
-            await pacer.pause()  # Thousands of children may follow, and no run waits for that.
         for name in starts:
             start = partial(continue_start, name=name, now=now, max_parents=BACKLOG_PER_TRANSACTION)
             await self._write(start, "bulk")

@@ -20,7 +20,7 @@ from tocsin.store.sql.deferred.rows import load_last_attempts
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.cache import JobCache
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 
 EXCERPT_CHUNKS = 3
 """The chunks of output that an excerpt is taken from, unless progress bars fill them."""
@@ -44,7 +44,7 @@ class AttemptDescriber:
     def __init__(self, conn: Connection, cache: JobCache, runs: Sequence[Execution]) -> None:
         self._conn = conn
         ids = (one.job_id for one in runs if one.attempts or one.deferred)
-        self._jobs = load_outlines(conn, cache, ids)
+        self._jobs = load_jobs(conn, cache, ids)
         self._open = load_last_attempts(conn, (one.id for one in runs if one.deferred))
 
     def find_attempt(self, execution: Execution, number: int | None = None) -> Attempt | None:

@@ -28,7 +28,6 @@ from sqlalchemy import (
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Execution, State
-from tocsin.pacing import giving_way
 from tocsin.store.port import ExecutionQuery, Page
 from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.rows import Row, execution_from_row
@@ -113,7 +112,7 @@ def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
     fitting = sum(total <= MAX_UNREAD for total in accumulate(map(unread_size, rows)))
     limit = query.limit if fitting == len(rows) else min(query.limit, max(1, fitting))
     page = build_page(rows, limit, end, itemgetter(0))
-    items = map(execution_from_row, giving_way(complete_rows(conn, page.items)))
+    items = map(execution_from_row, complete_rows(conn, page.items))
     return Page(items=list(items), next=page.next)
 
 

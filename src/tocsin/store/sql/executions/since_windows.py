@@ -30,7 +30,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.tables import executions, job_windows
 from tocsin.store.sql.executions.unfinished import write_cancellations
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
 from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.periods.evidence import load_periods
@@ -119,7 +119,7 @@ def _load_period_without(
 
 def begin_windows(tx: Transaction, job_ids: Sequence[str], now: Millis) -> None:
     """Fix where the first windows of jobs begin, so that a later schedule does not move it."""
-    jobs = load_outlines(tx.conn, tx.cache, job_ids)
+    jobs = load_jobs(tx.conn, tx.cache, job_ids)
     wanted = {job_id: (jobs[job_id], now) for job_id in find_windowed(jobs.values())}
     _load_covered(tx.conn, read_periods_in(tx, now), wanted)
 
@@ -162,7 +162,7 @@ def advance_windows(tx: Transaction, results: Sequence[Execution]) -> None:
     if not found:
         return
     unsuccessful = {run.job_id for run, _ in found if run.state is not State.SUCCEEDED}
-    jobs = load_outlines(tx.conn, tx.cache, unsuccessful) if unsuccessful else {}
+    jobs = load_jobs(tx.conn, tx.cache, unsuccessful) if unsuccessful else {}
     windows = sorted(
         (run.job_id, *window)
         for run, window in found

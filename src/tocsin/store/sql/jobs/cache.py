@@ -9,21 +9,17 @@ from sqlalchemy import Connection, select
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.jobs.sizes import decoded_size
+from tocsin.domain.jobs.sizes import LARGE_SIZE, decoded_size
 from tocsin.store.port.write_cost import JOBS_PER_READ
 from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, id_chunks, sorted_chunks
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.outlines import MAX_WHOLE_SIZE, parse_outline
 from tocsin.store.sql.jobs.tables import jobs as job_table
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
-
-MAX_CACHED_SIZE = MAX_WHOLE_SIZE
-"""A definition that is larger, by ``decoded_size``, is decoded each time it is needed."""
 
 _NAMESPACES = select(job_table.c.id, job_table.c.namespace).where(in_ids(job_table.c.id))
 
@@ -73,21 +69,15 @@ class JobCache:
             self._young, self._old = {}, {}
 
     def load(
-        self,
-        conn: Connection,
-        statements: Statements,
-        versions: Sequence[tuple[str, int]],
-        *,
-        outlines: bool = False,
+        self, conn: Connection, statements: Statements, versions: Sequence[tuple[str, int]]
     ) -> dict[str, Job]:
         """Return jobs by id and version, loading cache misses from the database.
 
         Omits missing jobs, and logs and omits unreadable ones. Completed jobs may appear active.
-        With ``outlines``, that is all that a large definition gives.
         """
         found, large = self.load_small(conn, statements, versions)
         for part in sorted_chunks(large, JOBS_PER_READ):
-            found |= self.decode_rows(statements.load_jobs(conn, part), outlines=outlines)
+            found |= self.decode_rows(statements.load_jobs(conn, part))
         return found
 
     def load_small(
@@ -111,7 +101,7 @@ class JobCache:
         for start in range(0, len(missing), CHUNK):
             ids = missing[start : start + CHUNK]
             rows = statements.load_short_jobs(conn, ids)
-            small = [row for row in rows if row_size(row) <= MAX_CACHED_SIZE]
+            small = [row for row in rows if row_size(row) <= LARGE_SIZE]
             decoded = self.decode_rows(small)
             self.put(decoded.values())
             found |= decoded
@@ -132,26 +122,20 @@ class JobCache:
             else job_with_status(job, row[3])
         )
 
-    def decode_rows(self, rows: Iterable[Row], *, outlines: bool = False) -> dict[str, Job]:
-        """Decode ``READ_JOB_COLUMNS`` rows in order, logging and skipping unreadable rows.
-
-        With ``outlines``, that is all that a large definition gives.
-        """
+    def decode_rows(self, rows: Iterable[Row]) -> dict[str, Job]:
+        """Decode ``READ_JOB_COLUMNS`` rows in order, logging and skipping unreadable rows."""
         found = {}
         for row in rows:
             try:
-                if outlines and row_size(row) > MAX_CACHED_SIZE:
-                    found[str(row[0])] = job_from_row(row, parse_outline)
-                else:
-                    found[str(row[0])] = self.decode_row(row)
+                found[str(row[0])] = self.decode_row(row)
             except StoreCorrupt as error:
                 log.error("job.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
         return found
 
     def keep_rows(self, rows: Sequence[Row]) -> dict[str, Job]:
-        """Decode outlines, and cache those that are whole jobs."""
-        found = self.decode_rows(rows, outlines=True)
-        large = {str(row[0]) for row in rows if row_size(row) > MAX_CACHED_SIZE}
+        """Decode rows, and cache the small jobs."""
+        found = self.decode_rows(rows)
+        large = {str(row[0]) for row in rows if row_size(row) > LARGE_SIZE}
         self.put(job for job_id, job in found.items() if job_id not in large)
         return found
 

@@ -36,7 +36,7 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import JobHealth
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.jobs.streaming import load_outlines
+from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
 
 _STREAKS = select(health.c.job_id, health.c.since, health.c.failures).where(in_ids(health.c.job_id))
@@ -56,7 +56,7 @@ def update_job_health(
         add_lost_periods(tx.conn, ended.lost)
         add_signals(tx, [miss_signal(ended.missed[job_id]) for job_id in sorted(ended.missed)])
     if replaced := ended.replaced:
-        jobs = load_outlines(tx.conn, tx.cache, replaced)
+        jobs = load_jobs(tx.conn, tx.cache, replaced)
         uncertain = [key for key in sorted(jobs) if has_unknown_outcome(jobs[key], replaced[key])]
         add_signals(tx, [miss_signal(replaced[job_id]) for job_id in uncertain])
 

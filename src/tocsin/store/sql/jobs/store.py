@@ -18,7 +18,7 @@ from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.codec import spec_from_json
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
-from tocsin.domain.jobs.sizes import decoded_size
+from tocsin.domain.jobs.sizes import LARGE_SIZE, decoded_size
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import (
     CreateOutcome,
@@ -64,6 +64,7 @@ from tocsin.store.sql.common.rows import (
     PAUSE_COLUMNS,
     UNREADABLE,
     job_row,
+    parse_definition,
     storable_job_tags,
     timer_row,
 )
@@ -89,12 +90,10 @@ from tocsin.store.sql.jobs.bookkeeping import (
     reject_taken_names,
     update_required_capability,
 )
-from tocsin.store.sql.jobs.cache import MAX_CACHED_SIZE
 from tocsin.store.sql.jobs.group_commit import create_job_batches
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.names import HAS_NAME, IN_NAMESPACE
-from tocsin.store.sql.jobs.outlines import parse_outline
-from tocsin.store.sql.jobs.streaming import find_outlines
+from tocsin.store.sql.jobs.streaming import resolve_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
 from tocsin.store.sql.large_writes import SqlLargeWrites
@@ -236,10 +235,8 @@ class SqlJobs(SqlLargeWrites, JobStore):
 
     @override
     @read_transaction
-    def find_outlines(
-        self, conn: Connection, namespace: str, refs: Sequence[str]
-    ) -> dict[str, Job]:
-        return find_outlines(conn, self._cache, namespace, refs)
+    def resolve_jobs(self, conn: Connection, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
+        return resolve_jobs(conn, self._cache, namespace, refs)
 
     @override
     @read_transaction
@@ -420,9 +417,9 @@ class SqlJobs(SqlLargeWrites, JobStore):
 
 
 def _parse_spec(text: str) -> JobSpec | None:
-    """Return the outline of a stored definition. An edit may replace one that is unreadable."""
+    """Decode a stored definition. An edit may replace one that is unreadable."""
     try:
-        return spec_from_json(parse_outline(text))
+        return spec_from_json(parse_definition(text))
     except UNREADABLE:
         return None
 
@@ -454,7 +451,7 @@ def _jobs_due_soon(new: Sequence[NewJob]) -> list[Job]:
         for one in new
         if one.timer is not None
         and one.timer.due_at - one.job.created_at < CACHE_HORIZON
-        and decoded_size(one.text) <= MAX_CACHED_SIZE
+        and decoded_size(one.text) <= LARGE_SIZE
     ]
 
 

@@ -1,4 +1,4 @@
-"""Reading many jobs with one large definition in memory at a time."""
+"""Reading many jobs without having all their rows in memory at once."""
 
 from collections.abc import Generator, Iterable, Sequence
 from typing import Any
@@ -41,19 +41,19 @@ def stream_job_rows(
                 yield (*whole, *row[len(whole) :])
 
 
-def load_outlines(conn: Connection, cache: JobCache, ids: Iterable[str]) -> dict[str, Job]:
-    """Load the outlines of jobs by id, omitting those that are gone or unreadable."""
+def load_jobs(conn: Connection, cache: JobCache, ids: Iterable[str]) -> dict[str, Job]:
+    """Load jobs by id, omitting those that are gone or unreadable."""
     rows = (row for part in id_chunks(ids) for row in stream_job_rows(conn, _BY_IDS, ids=part))
-    return cache.decode_rows(rows, outlines=True)
+    return cache.decode_rows(rows)
 
 
-def find_outlines(
+def resolve_jobs(
     conn: Connection, cache: JobCache, namespace: str, refs: Sequence[str]
 ) -> dict[str, Job]:
-    """Implement ``JobStore.find_outlines``."""
-    by_id = load_outlines(conn, cache, refs)
+    """Implement ``JobStore.resolve_jobs``."""
+    by_id = load_jobs(conn, cache, refs)
     found = {key: job for key, job in by_id.items() if job.namespace == namespace}
     for part in sorted_chunks(ref for ref in refs if ref not in found):
         rows = stream_job_rows(conn, _BY_NAMES, namespace=namespace, names=part)
-        found.update((job.name, job) for job in cache.decode_rows(rows, outlines=True).values())
+        found.update((job.name, job) for job in cache.decode_rows(rows).values())
     return found

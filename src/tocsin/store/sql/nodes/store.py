@@ -114,7 +114,7 @@ class SqlNodes(StoreBase, NodeStore):
             if not self._statements.node_exists(conn, owner):
                 rows += load_claimed_rows(conn, owner, limit, lock=True)
         rows = sorted(rows, key=lambda row: str(row[0]))[:limit]
-        found = load_jobs_for_rows(conn, self._statements, self._cache, rows, outlines=True)
+        found = load_jobs_for_rows(conn, self._statements, self._cache, rows)
         results: list[ExecutionUpdate] = []
         for row in rows:
             execution = try_decode_execution(row)

@@ -22,7 +22,6 @@ from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.common.rows import job_from_row, load_json, sanitize_text
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import STATUS
-from tocsin.store.sql.jobs.outlines import parse_outline
 from tocsin.store.sql.jobs.streaming import STREAM_JOBS, stream_job_rows
 from tocsin.store.sql.jobs.tables import (
     NOT_DELETED,
@@ -62,7 +61,7 @@ def load_users(
     with closing(stream_job_rows(conn, candidates)) as rows:
         for row in rows:
             with suppress(StoreCorrupt, ValueError):  # The error is reported when the job is read.
-                job = job_from_row(row, load_json if kind == SECRET else parse_outline)
+                job = job_from_row(row)
                 add(JOB, job.name, job_references(job.spec))
             if limit is not None and len(users) >= limit:
                 break
