@@ -8,6 +8,7 @@ import sys
 import orjson
 import pytest
 
+import tocsin
 from tests.support.process import Tocsin, clean_environment, wait_until
 from tests.support.scale import sampled
 from tests.support.workers import find_workers, is_worker
@@ -22,7 +23,8 @@ import tocsin
 
 print("started", flush=True)
 with tocsin.Node(database="sqlite:///app.db") as node:
-    print(node.sync_client.request("POST", "/plan", {"resources": {"monitors": [{"name": "a"}]}}))
+    monitors = [{"name": f"{number:a>90}"} for number in range(200)]
+    print(node.sync_client.request("POST", "/plan", {"resources": {"monitors": monitors}}))
 """
 
 
@@ -30,8 +32,9 @@ with tocsin.Node(database="sqlite:///app.db") as node:
 def test_a_worker_starts_when_it_is_needed_and_ends_with_its_node(node, ending):
     server = node(env={"OTEL_PROPAGATORS": "not-installed"}).start()
     server.post("/jobs", JOB)
-    assert find_workers(server.pid) == []
     server.get("/export")
+    assert find_workers(server.pid) == []
+    server.client.post("/api/v1/plan", content=file_of(300)).raise_for_status()
     (worker,) = find_workers(server.pid)
     os.kill(worker, signal.SIGSTOP)  # Like a busy one, it does not read its socket.
     server.send(ending)
@@ -50,6 +53,15 @@ def test_a_worker_does_not_run_the_program_that_embeds_the_node(tmp_path):
     )
     assert done.stdout.count("started") == 1
     assert "'action': 'create'" in done.stdout
+
+
+def test_the_doctor_asks_for_a_restart_once_another_version_is_installed(tmp_path, monkeypatch):
+    with tocsin.Node(database=f"sqlite:///{tmp_path}/app.db") as node:
+        (metadata := tmp_path / "tocsin-9.0.dist-info").mkdir()
+        (metadata / "METADATA").write_text("Name: tocsin\nVersion: 9.0\n")
+        monkeypatch.syspath_prepend(tmp_path)
+        (check,) = node.sync_client.request("POST", "/doctor", {})["checks"]
+    assert "9.0 is installed" in check["findings"][0]["problem"]
 
 
 def file_of(count, job=JOB):

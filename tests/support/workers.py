@@ -1,16 +1,12 @@
 """Worker processes for the API of tests. Starting one takes a second, so tests share them."""
 
-import socket
-import threading
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 from unittest.mock import patch
 
-from tocsin.services.workers.main import serve
-from tocsin.services.workers.messages import Connection
 from tocsin.services.workers.pool import WorkerLimits, WorkerPool
-from tocsin.services.workers.process import WorkerProcess
+from tocsin.services.workers.process import WorkerProcess, WorkerThread
 
 AMPLE = WorkerLimits(memory=2**50, timeout=600_000)
 
@@ -19,18 +15,6 @@ _idle: list[WorkerProcess] = []
 
 def shared_workers(limits: WorkerLimits = AMPLE) -> WorkerPool:
     return WorkerPool(limits, idle=_idle)
-
-
-class WorkerThread(WorkerProcess):
-    """A worker in this process."""
-
-    def _start(self, end: socket.socket) -> None:
-        def run() -> None:
-            connection = Connection(end)
-            serve(connection)
-            connection.close()
-
-        threading.Thread(target=run, daemon=True).start()
 
 
 @contextmanager

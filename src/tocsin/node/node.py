@@ -34,7 +34,7 @@ from tocsin.delivery.preview import preview_request
 from tocsin.domain.access.keys import Rate
 from tocsin.domain.access.permissions import ALL_NAMESPACES, DEFAULT_NAMESPACE
 from tocsin.domain.alerts.grouping import JobPauseRequest
-from tocsin.domain.doctor_findings import CheckResult
+from tocsin.domain.doctor_findings import CheckResult, Finding
 from tocsin.domain.errors import Conflict, NotFound, StoreError
 from tocsin.domain.schedule.zones import active_rules
 from tocsin.domain.secrets.references import SIGNING
@@ -359,6 +359,11 @@ class Node:
     async def _examine(
         self, sso: "SingleSignOn | None", send_test: bool
     ) -> Mapping[str, CheckResult]:
+        if (installed := installed_version("tocsin")) != self._version:
+            # The checks would be imported from the other version.
+            problem = f"this node runs {self._version}, but {installed} is installed"
+            finding = Finding(code="worker", problem=problem, remedy="restart the node")
+            return {"workers": CheckResult(findings=[finding])}
         from tocsin.node.doctor.examination import Examination  # httpx is slow to import
 
         return await Examination(

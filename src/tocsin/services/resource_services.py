@@ -22,9 +22,10 @@ from tocsin.services.jobs.service import JobService
 from tocsin.services.monitors.service import MonitorService
 from tocsin.services.pools.service import PoolService
 from tocsin.services.reliability.digests import DigestService
-from tocsin.services.resources.draft import DraftStore, ResourceStore
+from tocsin.services.resources.draft import DraftStore
 from tocsin.services.resources.draft_vault import DraftVault
 from tocsin.services.resources.owner_records import OwnerService
+from tocsin.services.resources.store import ResourceStore
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.services.secrets.service import SecretService

@@ -88,5 +88,6 @@ async def test_only_a_worker_loads_all_of_a_namespaces_calendars(api, monkeypatc
     on_node = await api.get(f"{API}/calendars")
     monkeypatch.setattr("tocsin.api.calendars.routes.MAX_LISTED_ON_NODE", 0)
     assert await api.get(f"{API}/calendars") == on_node
+    monkeypatch.setattr("tocsin.services.workers.pool.SMALL_WORK", 0)
     monkeypatch.setattr(api.context.services.workers, "_has_room", lambda *_: False)
     await api.ask("GET", f"{API}/calendars", status=507)

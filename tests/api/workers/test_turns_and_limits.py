@@ -14,6 +14,7 @@ from tests.api.resources.plans import API, job, send
 from tests.support.workers import AMPLE
 from tocsin.domain.access.audit import Actor
 from tocsin.domain.errors import CapacityExceeded
+from tocsin.node.doctor.workers import check_worker
 from tocsin.node.options import worker_limits
 from tocsin.node.settings import Settings
 from tocsin.pacing import run_aside
@@ -23,23 +24,25 @@ from tocsin.services.workers import pool
 from tocsin.services.workers.pool import MIB, WorkerLimits, WorkerPool
 from tocsin.services.workers.process import WorkerProcess
 
+MANY = {"jobs": [job(f"a{number}") for number in range(300)]}
 FILE = orjson.dumps({"resources": {"jobs": [job("a")]}})
 
 
 class Upload:
-    """An apply that keeps its turn, because the rest of its body is held back."""
+    """A request whose body is held back after some spaces."""
 
-    def __init__(self, client, headers=None):
-        self.has_turn, self._finish = asyncio.Event(), asyncio.Event()
+    def __init__(self, client, headers, size):
+        self._size = size
+        self.has_begun, self._finish = asyncio.Event(), asyncio.Event()
         self.response = asyncio.create_task(
             client.post(f"{API}/apply", content=self._body(), headers=headers)
         )
 
     async def _body(self):
-        yield FILE[:1]
-        self.has_turn.set()
+        yield b" " * self._size
+        self.has_begun.set()
         await self._finish.wait()
-        yield FILE[1:]
+        yield FILE
 
     async def finish(self):
         self._finish.set()
@@ -50,37 +53,108 @@ def namespace(name):
     return {"Tocsin-Namespace": name}
 
 
+@pytest.fixture
+def no_python(monkeypatch):
+    monkeypatch.setattr("tocsin.services.workers.process._find_python", lambda: "/missing/python")
+
+
+@pytest.fixture
+def only_processes(monkeypatch):
+    monkeypatch.setattr(pool, "SMALL_INPUT", -1)
+
+
+async def test_small_requests_need_neither_a_process_nor_spare_memory(store, no_python):
+    workers = WorkerPool(WorkerLimits(memory=1, timeout=AMPLE.timeout))
+    async with serving(store, workers=workers) as api:
+        for route in ("plan", "apply"):
+            await send(api.client, route, owner="shop", jobs=[job("a")])
+        for route in ("compare", "rehearse"):
+            await api.ask("POST", f"{JOBS}:{route}", json={"jobs": [job("a")]})
+        await api.get(f"{API}/timeline/year")
+        await api.ask("POST", "/api/v1/jobs:convert", json={"command": "curl https://example.com"})
+        assert '"name":"a"' in (await api.ask("GET", f"{API}/export")).text
+
+
+async def test_a_small_request_that_reads_much_starts_again_in_a_process(api, monkeypatch):
+    await api.create(name="a", target={"url": "https://example.com/", "body": "x" * 200_000})
+    monkeypatch.setattr(pool, "SMALL_WORK", 150_000)
+    with monkeypatch.context() as full:
+        full.setattr(api.context.services.workers, "_has_room", lambda *_: False)
+        await send(api.client, "plan", jobs=[job("b")])
+        await send(api.client, "apply", status=507, jobs=[job("a")])
+    assert (await send(api.client, "apply", jobs=[job("a")]))["steps"][0]["result"] == "updated"
+
+
+async def test_an_apply_that_has_saved_something_does_not_start_again(api, monkeypatch):
+    save = PoolHandler.save
+
+    async def save_then_outgrow(*arguments):
+        await save(*arguments)
+        if threading.current_thread() is threading.main_thread():  # Not in the draft.
+            monkeypatch.setattr(pool, "SMALL_WORK", 0)
+
+    monkeypatch.setattr(PoolHandler, "save", save_then_outgrow)
+    done = await send(api.client, "apply", pools=[{"name": "a", "concurrency": 1}], jobs=[job("a")])
+    assert ([step["result"] for step in done["steps"]], pool.SMALL_WORK) == (["created"] * 2, 0)
+
+
+@pytest.mark.needs("linux")
+async def test_the_doctor_reports_a_worker_without_memory():
+    (finding,) = (await check_worker(WorkerLimits(memory=MIB, timeout=AMPLE.timeout))).findings
+    assert "a worker process needs more memory" in finding.problem
+    assert "TOCSIN_MEMORY_LIMIT" in finding.remedy
+
+
+async def test_the_doctor_reports_a_worker_that_does_not_start(no_python):
+    (finding,) = (await check_worker(AMPLE)).findings
+    assert "could not be started" in finding.problem
+
+
 @pytest.mark.parametrize(
     ("method", "path", "body"),
     [
-        ("POST", "plan", {"resources": {}}),
-        ("POST", "apply", {"resources": {}}),
-        ("GET", "export", None),
-        ("POST", "jobs:compare", {"jobs": [job("a")]}),
-        ("POST", "jobs:rehearse", {"jobs": [job("a")]}),
-        ("GET", "timeline/year", None),
+        ("POST", "plan", {"resources": MANY}),
+        ("POST", "apply", {"resources": MANY}),
+        ("POST", "apply", {"resources": {"calendars": [{"name": "a", "country": "DE"}]}}),
+        ("POST", "jobs:compare", MANY),
+        ("POST", "jobs:rehearse", MANY),
         ("POST", "import:preview", {"text": "0 1 * * * true"}),
-        ("POST", "calendars/a/rehearse", {}),
-        ("POST", "calendars/a/refresh", None),
+        ("POST", "calendars/a/rehearse", {"country": "DE"}),
         ("PUT", "calendars/a", {"import_text": "2027-01-04"}),
         ("POST", "calendars", {"name": "a", "country": "DE"}),
         ("POST", "checks/", {"unknown": [[]] * 50_000}),
     ],
 )
-async def test_heavy_work_needs_a_worker(store, monkeypatch, method, path, body):
-    monkeypatch.setattr("tocsin.services.workers.process._find_python", lambda: "/missing/python")
+async def test_heavy_work_needs_a_process(store, no_python, method, path, body):
     async with serving(store, workers=WorkerPool(AMPLE)) as api:
         response = await api.ask(method, f"{API}/{path}", json=body, status=503)
         assert "worker process could not be started" in response.json()["detail"]
         await api.ask("PUT", f"{API}/calendars/b", json={"closed": ["2027-01-04"]}, status=201)
 
 
-async def test_a_namespace_with_many_requests_does_not_make_another_wait(api):
-    uploads = [Upload(api.client, namespace("busy")) for _ in range(3)]
-    await uploads[0].has_turn.wait()
-    await api.ask("POST", f"{API}/apply", content=FILE, headers=namespace("other"))
-    assert [upload.has_turn.is_set() for upload in uploads] == [True, False, False]
+@pytest.mark.parametrize("size", [1, 2 * MIB])
+async def test_stalled_uploads_hold_no_worker(api, only_processes, size):
+    uploads = [Upload(api.client, namespace(name), size) for name in "abc"]
+    async with asyncio.timeout(60):
+        for upload in uploads:
+            await upload.has_begun.wait()
+        for name in "ad":
+            await api.ask("GET", f"{API}/export", headers=namespace(name))
     assert [(await upload.finish()).status_code for upload in uploads] == [200] * 3
+
+
+async def test_a_namespace_uploads_one_large_body_at_a_time_and_delays_no_other(api):
+    uploads = [Upload(api.client, namespace("busy"), 2 * MIB) for _ in range(3)]
+    await uploads[0].has_begun.wait()
+    assert (await Upload(api.client, namespace("other"), 2 * MIB).finish()).status_code == 200
+    assert [upload.has_begun.is_set() for upload in uploads] == [True, False, False]
+    assert [(await upload.finish()).status_code for upload in uploads] == [200] * 3
+
+
+async def test_a_large_upload_is_refused_before_its_end_if_memory_is_short(api, monkeypatch):
+    monkeypatch.setattr(pool, "used_memory", lambda _: AMPLE.memory)
+    response = await asyncio.wait_for(Upload(api.client, {}, 2 * MIB).response, 60)
+    assert response.status_code == 507
 
 
 @pytest.mark.parametrize(("jobs", "status"), [([job("a")], 201), ([], 422)])
@@ -157,12 +231,14 @@ async def test_only_the_larger_worker_is_stopped_when_memory_is_short(monkeypatc
     workers.close()
 
 
-async def test_a_killed_worker_fails_its_request_only(api):
-    upload = Upload(api.client)
-    await upload.has_turn.wait()
-    (turn,) = api.context.services.workers._turns
-    turn.process._process.kill()
-    response = await upload.finish()
+async def test_a_killed_worker_fails_its_request_only(api, monkeypatch, only_processes):
+    async def kill(*_):
+        api.context.services.workers._turns[0].process._process.kill()
+        return {}
+
+    with monkeypatch.context() as patch:
+        patch.setattr(api.store, "find_jobs", kill)
+        response = await api.client.post(f"{API}/apply", content=FILE)
     assert (response.status_code, response.json()["code"]) == (503, "worker_failed")
     assert response.json()["detail"] == (
         "the node's worker process was ended by signal 9; try again (nothing was changed)"
@@ -172,7 +248,9 @@ async def test_a_killed_worker_fails_its_request_only(api):
     ] == ["created"]
 
 
-async def test_an_apply_that_is_cut_off_says_so_and_can_be_repeated(api, monkeypatch):
+async def test_an_apply_that_is_cut_off_says_so_and_can_be_repeated(
+    api, monkeypatch, only_processes
+):
     save = PoolHandler.save
 
     async def save_then_kill(*arguments):
@@ -208,7 +286,7 @@ async def test_a_batch_lists_only_the_first_error_of_later_jobs(api, method, rou
     assert [len(item["problem"]["errors"]) for item in items] == [50] * 20 + [1] * 2
 
 
-async def test_values_that_a_newer_version_stored_reach_a_worker(api):
+async def test_values_that_a_newer_version_stored_reach_a_worker(api, only_processes):
     await api.create(name="newer", schedule={"every": "1h"})
     await api.ask("POST", f"{JOBS}/newer/trigger", status=202)
     await api.run(ok=False)

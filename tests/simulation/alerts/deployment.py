@@ -20,7 +20,6 @@ from tests.support.postgres import new_database
 from tests.support.replicated_store import ComparedStore
 from tests.support.stores import _ByCallersClock, _migrated
 from tests.support.virtual_loop import PROCESS, Process
-from tests.support.workers import WorkerThread
 from tocsin.api.app import create_api
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.http import HttpOutcome
@@ -31,6 +30,7 @@ from tocsin.node.node import Node
 from tocsin.node.settings import Settings
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.jobs.targets.registry import SCHEMAS
+from tocsin.services.workers.process import WorkerThread
 from tocsin.store.postgres import PostgresStore
 from tocsin.store.sqlite import InlineRunner, SqliteStore
 

@@ -1,7 +1,7 @@
-"""Responses that a worker process builds, from parsing the body to serializing the result."""
+"""Responses that a worker builds, from parsing the body to serializing the result."""
 
 from collections.abc import AsyncIterator, Callable, Coroutine
-from contextlib import ExitStack, asynccontextmanager
+from contextlib import asynccontextmanager
 from functools import partial
 from typing import Any, TypeAlias
 
@@ -33,13 +33,11 @@ async def respond_from_worker(
     remedy: str = RAISE_LIMIT,
 ) -> Response:
     """Respond with the result of some work. With ``limit``, it can read the JSON body."""
-    body = None
-    if limit is not None:
-        chunks = stream_json(request, limit, remedy=remedy)
-        # Read ahead of the turn, so that a wrong type or length is rejected at once.
-        body = _prepend([await anext(chunks, b"")], chunks)
-    scope = get_caller_scope(request)
-    return await run_in_worker(context.services, scope, partial(_respond, work), body)
+    services, scope, respond = context.services, get_caller_scope(request), partial(_respond, work)
+    if limit is None:
+        return await run_in_worker(services, scope, respond, [])
+    async with services.workers.receive(scope, stream_json(request, limit, remedy=remedy)) as body:
+        return await run_in_worker(services, scope, respond, body)
 
 
 @asynccontextmanager
@@ -50,30 +48,20 @@ async def read_batch(context: ApiContext, request: Request) -> AsyncIterator[Any
     subject to ``tune_for_batch``.
     """
     chunks = stream_json(request, context.body_limits.batch)
-    first: list[bytes] = []
-    size = 0
-    while size <= SMALL_BODY and (chunk := await anext(chunks, None)) is not None:
-        first.append(chunk)
-        size += len(chunk)
-    if size <= SMALL_BODY and is_quick_to_parse(raw := b"".join(first)):
-        with tune_for_batch():
-            yield parse_json(raw)
-        return
     services, scope = context.services, get_caller_scope(request)
-    async with services.workers.turn(scope) as turn:
-        with ExitStack() as tuning:
-
-            async def upload() -> AsyncIterator[bytes]:
-                async for chunk in _prepend(first, chunks):
-                    yield chunk
-                tuning.enter_context(tune_for_batch())  # Not before: the client may be slow.
-
-            data = await run_in_turn(turn, services, scope, _parse_batch, upload())
-            turn.hand_over()
-            try:
-                yield data
-            finally:
-                data["jobs"].clear()  # Before garbage collection resumes.
+    async with services.workers.receive(scope, chunks) as body:
+        if sum(map(len, body)) <= SMALL_BODY and is_quick_to_parse(raw := b"".join(body)):
+            with tune_for_batch():
+                yield parse_json(raw)
+            return
+        async with services.workers.turn(scope) as turn:
+            with tune_for_batch():
+                data = await run_in_turn(turn, services, scope, _parse_batch, body)
+                turn.hand_over()
+                try:
+                    yield data
+                finally:
+                    data["jobs"].clear()  # Before garbage collection resumes.
 
 
 async def _parse_batch(workspace: Workspace) -> Any:
@@ -92,10 +80,3 @@ async def _parse_batch(workspace: Workspace) -> Any:
 async def _respond(work: Work, workspace: Workspace) -> Response:
     result = await work(workspace)
     return result if isinstance(result, Response) else json_response(result)
-
-
-async def _prepend(first: list[bytes], rest: AsyncIterator[bytes]) -> AsyncIterator[bytes]:
-    while first:
-        yield first.pop(0)
-    async for chunk in rest:
-        yield chunk

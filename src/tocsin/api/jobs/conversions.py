@@ -1,6 +1,5 @@
 """The route that converts a curl command to the fields of a job. It stores and logs none of it."""
 
-from functools import partial
 from typing import Annotated, Any
 
 from fastapi import FastAPI, Request, Response
@@ -59,8 +58,11 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.DEFINE)
     async def convert_curl(request: Request) -> Response:
         body = validate_input(CurlIn, await read_json(request, context.body_limits.body))
-        convert = partial(_convert, body["command"])
-        converted = await context.services.workers.offload(get_caller_scope(request), convert)
+        converted = await context.services.workers.run(
+            get_caller_scope(request),
+            lambda turn: turn.call(_convert, body["command"]),
+            len(body["command"]),
+        )
         return json_response(converted, headers={"Cache-Control": "no-store"})
 
 

@@ -105,10 +105,12 @@ async def _rehearse(workspace: Workspace) -> object:
     data, scope = parse_json(workspace.read_body()), workspace.scope
     jobs = workspace.draft(scope).jobs.with_scope(scope.for_draft())
     rehearsals = RehearsalService(workspace.now)
-    found = await rehearsals.rehearse(data, jobs=jobs, timeline=workspace.timeline)
+    found = await rehearsals.rehearse(data, jobs=jobs, find_scheduled=workspace.find_scheduled)
     return found.to_json(jobs=MAX_NAMED_JOBS)
 
 
 async def _rehearse_year(workspace: Workspace) -> object:
-    found, left_out = await RehearsalService(workspace.now).rehearse_current(workspace.timeline)
+    found, left_out = await RehearsalService(workspace.now).rehearse_current(
+        workspace.find_scheduled
+    )
     return {**found.to_json(jobs=MAX_NAMED_JOBS), "left_out": left_out}

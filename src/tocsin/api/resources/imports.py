@@ -81,6 +81,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
 
 async def _preview(workspace: Workspace) -> ImportOut:
+    workspace.require_process()  # Aliases and loops can expand a short file to 64 MB.
     body = validate_input(ImportIn, parse_json(workspace.read_body()))
     try:
         check_zone(body.setdefault("timezone", "UTC"))

@@ -15,6 +15,8 @@ from tocsin.domain.instant import Millis
 from tocsin.node.components import check_secrets
 from tocsin.node.doctor import database, integrations, machine
 from tocsin.node.doctor.namespaces import NamespaceCheckStore, check_namespaces
+from tocsin.node.doctor.workers import check_worker
+from tocsin.node.options import worker_limits
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
 from tocsin.services.secrets.external import ExternalSecrets
@@ -73,6 +75,7 @@ class Examination:
             "clock": self._check_clocks(),
             "open files": asyncio.to_thread(machine.check_open_files, settings),
             "disk space": asyncio.to_thread(machine.check_disks, settings),
+            "workers": check_worker(worker_limits(settings)),
             "public URL": asyncio.to_thread(machine.check_public_url, settings),
             "channels": self._check_channels(send_test=send_test),
             "integrations": self._check_integrations(),

@@ -1,7 +1,7 @@
 """Simulation of job changes over the next year."""
 
-from collections.abc import Callable, Sequence
-from typing import Annotated, Any, Final, Required
+from collections.abc import Awaitable, Callable, Sequence
+from typing import Annotated, Any, Final, Required, TypeAlias
 
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
@@ -18,7 +18,10 @@ from tocsin.services.common.validation import MAX_PROBLEMS, STRICT, require_obje
 from tocsin.services.jobs.schemas import JobIn
 from tocsin.services.jobs.service import JobService
 from tocsin.services.jobs.upserts import JobUpserter, UpsertedJob
-from tocsin.services.stats.timeline import TimelineService
+from tocsin.store.port import ScheduledJobList
+
+FindScheduled: TypeAlias = Callable[[str | None], Awaitable[ScheduledJobList]]
+"""Returns the caller's jobs, or those that contain a text."""
 
 MAX_JOBS: Final = 1_000
 MAX_PERIOD: Millis = 366 * DAY
@@ -60,7 +63,7 @@ class RehearsalService:
         self._now = now
 
     async def rehearse(
-        self, data: object, *, jobs: JobService, timeline: TimelineService
+        self, data: object, *, jobs: JobService, find_scheduled: FindScheduled
     ) -> Rehearsal:
         """Simulate how saving jobs would change their fire times; ``jobs`` must be a draft.
 
@@ -75,13 +78,15 @@ class RehearsalService:
             )
         changes = await _build_proposed_changes(jobs, items)
         took = await _last_durations(jobs, changes)
-        others = await _add_parents(await _jobs_on_same_hosts(changes, timeline), changes, jobs)
+        others = await _add_parents(
+            await _jobs_on_same_hosts(changes, find_scheduled), changes, jobs
+        )
         crowd = crowd or BURST_THRESHOLD
         return rehearse(changes, others, since, until, crowd=crowd, took=took, now=self._now())
 
-    async def rehearse_current(self, timeline: TimelineService) -> tuple[Rehearsal, int]:
+    async def rehearse_current(self, find_scheduled: FindScheduled) -> tuple[Rehearsal, int]:
         """Simulate a year of the existing jobs; also return how many jobs were left out."""
-        scheduled, since = await timeline.scheduled_jobs(), self._now()
+        scheduled, since = await find_scheduled(None), self._now()
         same = [
             ProposedChange(before=job, after=job) for job, at in scheduled.jobs if at is not None
         ]
@@ -149,13 +154,13 @@ async def _add_parents(
 
 
 async def _jobs_on_same_hosts(
-    changes: Sequence[ProposedChange], timeline: TimelineService
+    changes: Sequence[ProposedChange], find_scheduled: FindScheduled
 ) -> Sequence[Job]:
     """Return the other active jobs that call the same hosts as the changed jobs."""
     ids = {job.id for one in changes for job in (one.before, one.after) if job is not None}
     hosts = {one.after.spec.target.host for one in changes if one.after is not None} - {None}
     found: dict[str, Job] = {}
     for host in sorted(map(str, hosts))[:MAX_HOSTS]:
-        scheduled = await timeline.scheduled_jobs(host)
+        scheduled = await find_scheduled(host)
         found |= {job.id: job for job, _ in scheduled.jobs if job.status is JobStatus.ACTIVE}
     return [job for job_id, job in found.items() if job_id not in ids]

@@ -7,7 +7,7 @@ validation, and sees what it has written before.
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
-from typing import NoReturn, Protocol
+from typing import TypeVar
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.dependencies.graph import Follower
@@ -19,25 +19,12 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.resources.references import job_references
-from tocsin.services.common.documents import ConfigurationStore
+from tocsin.services.resources.store import ResourceStore, StoreCall, StoreProxy
 from tocsin.store.port import (
-    BackfillReader,
-    CancellationStore,
-    ChildReader,
     CreateOutcome,
-    DeliveryStore,
-    JobAlertStore,
     JobBatch,
-    JobStore,
     JobView,
-    KeyReader,
-    MetadataReader,
-    MonitorDefinitionStore,
     Node,
-    PoolStore,
-    RunnerDeletionStore,
-    RunnerReader,
-    SecretStore,
     StorageLimits,
     StoredSecret,
 )
@@ -51,28 +38,10 @@ from tocsin.store.port.monitors import (
     require_monitor_capacity,
 )
 
-
-class ResourceStore(
-    BackfillReader,
-    ConfigurationStore,
-    CancellationStore,
-    ChildReader,
-    DeliveryStore,
-    JobAlertStore,
-    JobStore,
-    KeyReader,
-    MetadataReader,
-    MonitorDefinitionStore,
-    PoolStore,
-    RunnerDeletionStore,
-    RunnerReader,
-    SecretStore,
-    Protocol,
-):
-    """What the services that save and delete resources need, from the store or from a draft."""
+T = TypeVar("T")
 
 
-class DraftStore:
+class DraftStore(StoreProxy):
     """A ``ResourceStore`` that keeps its writes in memory, with the constraints of the database.
 
     A job is written at most once, so only the reads that its children make return the written one.
@@ -107,52 +76,13 @@ class DraftStore:
         """The id of the monitor that now holds a ping id which the draft assigned or released."""
         self._monitor_count: int | None = None
 
-        # These reads return the stored state, without the draft's writes.
-        self.count_generations_below = store.count_generations_below
-        self.count_monitors = store.count_monitors
-        self.failing_channels = store.failing_channels
-        self.find_by_ping_ids = store.find_by_ping_ids
-        self.find_by_scheduler_id = store.find_by_scheduler_id
-        self.find_by_slug = store.find_by_slug
-        self.find_finished_jobs = store.find_finished_jobs
-        self.find_request = store.find_request
-        self.find_runners = store.find_runners
-        self.get_backfills = store.get_backfills
-        self.get_jobs = store.get_jobs
-        self.get_metadata = store.get_metadata
-        self.last_deliveries = store.last_deliveries
-        self.last_planned_fire = store.last_planned_fire
-        self.list_actions = store.list_actions
-        self.list_audit = store.list_audit
-        self.list_backfills = store.list_backfills
-        self.list_waiting_children = store.list_waiting_children
-        self.list_deliveries = store.list_deliveries
-        self.list_ended_pauses = store.list_ended_pauses
-        self.list_jobs = store.list_jobs
-        self.list_keys = store.list_keys
-        self.list_monitors = store.list_monitors
-        self.list_pauses = store.list_pauses
-        self.list_reports = store.list_reports
-        self.list_runners = store.list_runners
-        self.list_scheduled_jobs = store.list_scheduled_jobs
-        self.list_transitions = store.list_transitions
-        self.load_report_body = store.load_report_body
-        self.list_unfinished_changes = store.list_unfinished_changes
-        self.list_unfinished_batches = store.list_unfinished_batches
-        self.finish_batch = store.finish_batch
-        self.measure_documents = store.measure_documents
-        self.measure_jobs = store.measure_jobs
-        self.pool_entries = store.pool_entries
-        self.pool_usage = store.pool_usage
-        self.pool_wait = store.pool_wait
-        self.secrets_fingerprint = store.secrets_fingerprint
-        self.storage_usage = store.storage_usage
+    async def read(self, call: StoreCall[T]) -> T:
+        """Return the stored state, without the draft's writes."""
+        return await call(self._store)
 
-    async def _reject_write(self, *_args: object, **_options: object) -> NoReturn:
+    async def write(self, call: StoreCall[T]) -> T:
+        """Reject a write that no plan makes."""
         raise NotImplementedError("a draft does not imitate this write; add it to DraftStore")
-
-    add_delivery = cancel_executions = create_jobs = _reject_write
-    delete_runner = purge_pool = rewind = set_job_aside = _reject_write
 
     async def add_audit(self, audit: Sequence[AuditEntry]) -> None:
         """Drop audit entries, which a draft does not keep."""

@@ -16,7 +16,7 @@ from tocsin.domain.schedule.zones import zone_names
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.stats.fire_counts import FireCounter
 from tocsin.pacing import cooperatively
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import CallerScope, ScopedService
 from tocsin.services.stats.timeline_rows import TimeAxis, TimelineRows, read_timeline_rows
 from tocsin.store.port import (
     ExecutionQuery,
@@ -80,6 +80,22 @@ class Timeline:
     complete_until: Millis
 
 
+async def load_scheduled_jobs(
+    store: JobStore, scope: CallerScope, text: str | None
+) -> ScheduledJobList:
+    """Return the visible jobs with their next fire times, except those in unknown time zones."""
+    query = JobQuery(
+        namespace=scope.namespace,
+        any_tags=scope.any_tags,
+        text=text,
+        statuses=tuple(JobStatus),
+        limit=MAX_JOBS,
+    )
+    found, zones = await store.list_scheduled_jobs(query), zone_names()
+    known = [(job, fire_at) for job, fire_at in found.jobs if job.spec.schedule.timezone in zones]
+    return replace(found, jobs=known)
+
+
 class TimelineService(ScopedService):
     """Reads the data for the timeline."""
 
@@ -91,10 +107,7 @@ class TimelineService(ScopedService):
         self._reading = asyncio.Lock()
 
     async def scheduled_jobs(self, text: str | None = None) -> ScheduledJobList:
-        """Return the visible jobs with their next fire times, cached for two seconds.
-
-        Jobs in a time zone that this node does not know are left out.
-        """
+        """Return the visible jobs with their next fire times, cached for two seconds."""
         scope = self._scope
         cache_key = (scope.namespace, scope.any_tags, text)
         async with self._reading:
@@ -105,18 +118,7 @@ class TimelineService(ScopedService):
                     del self._cached_jobs[key]
             if cache_key in self._cached_jobs:
                 return self._cached_jobs[cache_key][1]
-            found = await self._store.list_scheduled_jobs(
-                JobQuery(
-                    namespace=scope.namespace,
-                    any_tags=scope.any_tags,
-                    text=text,
-                    statuses=tuple(JobStatus),
-                    limit=MAX_JOBS,
-                )
-            )
-            zones = zone_names()
-            known = [one for one in found.jobs if one[0].spec.schedule.timezone in zones]
-            found = replace(found, jobs=known)
+            found = await load_scheduled_jobs(self._store, scope, text)
             if len(self._cached_jobs) >= _SCOPES:
                 self._cached_jobs.clear()
             self._cached_jobs[cache_key] = (now, found)

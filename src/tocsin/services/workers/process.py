@@ -1,14 +1,19 @@
-"""A node's handle of one worker process."""
+"""A node's handle of one worker."""
 
 import asyncio
 import os
 import socket
 import subprocess
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from pathlib import Path
 
+from typing_extensions import override
+
 from tocsin.domain.schedule.zone_rules import ZoneRules
+from tocsin.services.workers.main import serve
 from tocsin.services.workers.messages import Connection, Message
 
 # Not `multiprocessing`, which would import the main module of a program that embeds Tocsin.
@@ -49,7 +54,9 @@ class WorkerProcess:
         """Send a message and return the next one; raises ``ChildProcessError`` if it has ended."""
         if self._stopped:
             raise ChildProcessError("was stopped")
-        return await asyncio.wrap_future(self._thread.submit(self._exchange, message))
+        return await asyncio.get_running_loop().run_in_executor(
+            self._thread, self._exchange, message
+        )
 
     def stop(self) -> None:
         """Kill the process without waiting for it."""
@@ -99,6 +106,18 @@ class WorkerProcess:
             self._process.wait()
         if self._connection is not None:
             self._connection.close()
+
+
+class WorkerThread(WorkerProcess):
+    """A worker within the node. It cannot be killed, and so ends only at its next message."""
+
+    @override
+    def _start(self, end: socket.socket) -> None:
+        def run() -> None:
+            with closing(Connection(end)) as node:
+                serve(node)
+
+        threading.Thread(target=run, name="tocsin-small-work", daemon=True).start()
 
 
 def used_memory(pid: int) -> int:

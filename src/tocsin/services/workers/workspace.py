@@ -5,10 +5,11 @@ transaction open.
 """
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine, Mapping, Sequence
+from collections import Counter
+from collections.abc import Awaitable, Callable, Coroutine, Mapping, Sequence
 from dataclasses import dataclass, fields
 from functools import partial
-from typing import Any, Concatenate, ParamSpec, TypeVar, cast
+from typing import Any, Concatenate, ParamSpec, TypeVar, TypeVarTuple
 
 from typing_extensions import override
 
@@ -21,15 +22,18 @@ from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.container import Services
 from tocsin.services.resource_services import ResourceFactory, ResourceOptions, ResourceServices
+from tocsin.services.resources.store import StoreCall, StoreProxy
 from tocsin.services.secrets.cache import Vault, VaultContent
 from tocsin.services.secrets.external import ExternalSecrets
-from tocsin.services.stats.timeline import TimelineService
+from tocsin.services.stats.timeline import load_scheduled_jobs
 from tocsin.services.workers.main import call_node
 from tocsin.services.workers.pool import Turn
+from tocsin.store.port.documents import Document
 from tocsin.store.port.write_cost import BYTES_PER_READ, JOBS_PER_READ, divide_by_cost
 
 P = ParamSpec("P")
 T = TypeVar("T")
+Ts = TypeVarTuple("Ts")
 
 DOCUMENT_COPIES = 3
 """The least memory that stored documents take, in the node and a worker, for each byte."""
@@ -39,14 +43,12 @@ async def run_in_worker(
     services: Services,
     scope: CallerScope,
     work: Callable[["Workspace"], Coroutine[Any, Any, T]],
-    body: AsyncIterator[bytes] | None = None,
+    body: list[bytes],
 ) -> T:
-    """Wait for the caller's turn, and return the result of ``work``; see ``WorkerPool.turn``.
-
-    ``body`` is read during the turn, so that waiting requests use no memory.
-    """
-    async with services.workers.turn(scope) as turn:
-        return await run_in_turn(turn, services, scope, work, body)
+    """Wait for the caller's turn, and return the result of ``work``; see ``WorkerPool.run``."""
+    return await services.workers.run(
+        scope, lambda turn: run_in_turn(turn, services, scope, work, body), sum(map(len, body))
+    )
 
 
 async def run_in_turn(
@@ -54,11 +56,13 @@ async def run_in_turn(
     services: Services,
     scope: CallerScope,
     work: Callable[["Workspace"], Coroutine[Any, Any, T]],
-    body: AsyncIterator[bytes] | None,
+    body: list[bytes],
 ) -> T:
     """Like ``run_in_worker``, for a caller who has the turn."""
     factory = services.factory
     await factory.store.finish_batch(scope.namespace)
+    if turn.is_small:  # Reading empties the list, and the work may have to start again.
+        body = body.copy()
     host = _Host(services=services, turn=turn, namespace=scope.namespace, body=body)
     secrets = factory.vault.content(scope.namespace)
     return await turn.call(_run, work, scope, factory.options, secrets, factory.now(), host=host)
@@ -86,20 +90,20 @@ class Workspace:
     ) -> None:
         self.scope = scope
         self._now = now
-        store = cast("Any", _NodeStore(self))
-        vault = _NodeVault(self, secrets, options)
+        store = _NodeStore(self)
+        vault = _NodeVault(self, store, secrets, options)
         factory = ResourceFactory(
             options=options,
             store=store,
             vault=vault,
             now=self.now,
             new_id=Uuid7(self.now),
-            offload=_run_here,
+            offload=self._offload,
         )
         self.services = factory.make(Bus(), options.catalog(store))
         """Their caches and listeners are not the node's, so most writes need ``save``."""
         self.draft = factory.draft
-        self.timeline = TimelineService(store=store, now=self.now).with_scope(scope)
+        self.find_scheduled = partial(load_scheduled_jobs, store, scope)
 
     def now(self) -> Millis:
         """Return the node's time at its last message."""
@@ -113,6 +117,14 @@ class Workspace:
         """End the work at once, unless the node has so many more bytes free."""
         self.ask(_require_memory, size)
 
+    def require_process(self) -> None:
+        """Leave a thread, before work whose cost does not follow from the size of its input."""
+        self.ask(_require_process)
+
+    async def _offload(self, _scope: CallerScope, function: Callable[[], T], /) -> T:
+        self.require_process()
+        return function()
+
     async def save(
         self,
         function: Callable[Concatenate[ResourceServices, P], Awaitable[T]],
@@ -120,53 +132,54 @@ class Workspace:
         **options: P.kwargs,
     ) -> T:
         """Make a change on the node, with its services. The change must be small."""
-        return self.ask(_save, function, arguments, options)  # type: ignore[no-any-return]
+        return self.ask(_save, function, arguments, options)
 
-    def ask(self, function: Callable[..., Awaitable[Any]], *arguments: object) -> Any:
+    def ask(self, function: Callable[["_Host", *Ts], Awaitable[T]], *arguments: *Ts) -> T:
         """Return the result of one of this module's functions that run on the node."""
+        value: T
         value, self._now = call_node(_with_time, function, arguments)
         return value
 
 
-async def _run_here(_scope: CallerScope, function: Callable[[], T], /) -> T:
-    return function()
-
-
-class _NodeStore:
-    """Passes each call on to the node's store."""
+class _NodeStore(StoreProxy):
+    """Passes each call on to the node's store, without letting the node load too much at once."""
 
     def __init__(self, workspace: Workspace) -> None:
         self._ask = workspace.ask
+        self._namespace = workspace.scope.namespace
 
-    def __getattr__(self, name: str) -> Callable[..., Awaitable[Any]]:
-        async def call(*arguments: object, **options: object) -> Any:
-            return self._ask(_call_store, name, arguments, options)
+    async def read(self, call: StoreCall[T]) -> T:
+        return self._ask(_read_store, call)
 
-        return call
+    async def write(self, call: StoreCall[T]) -> T:
+        return self._ask(_write_store, call)
+
+    async def list_documents(
+        self, namespace: str | None, *kinds: DocumentKind
+    ) -> Sequence[Document]:
+        self._ask(_require_documents, namespace, kinds)
+        return await super().list_documents(namespace, *kinds)
+
+    async def get_document(self, namespace: str, kind: DocumentKind, name: str) -> Document | None:
+        if kind is DocumentKind.OWNER:  # No other can be too large for the memory that is left.
+            self._ask(_require_documents, namespace, (kind,))
+        return await super().get_document(namespace, kind, name)
 
     async def find_jobs(self, namespace: str, names: Sequence[str]) -> dict[str, Job]:
-        return self._read_in_parts("find_jobs", names, namespace)
-
-    async def list_documents(self, namespace: str | None, *kinds: DocumentKind) -> object:
-        return self._ask(_list_documents, namespace, kinds)
-
-    async def get_document(self, namespace: str, kind: DocumentKind, name: str) -> object:
-        if (
-            kind is DocumentKind.OWNER
-        ):  # Only a record can be too large for the memory that is left.
-            self._ask(_require_documents, namespace, (kind,))
-        return self._ask(_call_store, "get_document", (namespace, kind, name), {})
+        return await self._read_in_parts(partial(super().find_jobs, namespace), names)
 
     async def get_jobs(self, ids: Sequence[str]) -> dict[str, Job]:
-        return self._read_in_parts("get_jobs", list(ids))
+        return await self._read_in_parts(super().get_jobs, list(ids))
 
-    def _read_in_parts(self, name: str, keys: Sequence[str], *arguments: str) -> dict[str, Job]:
+    async def _read_in_parts(
+        self, read: Callable[[Sequence[str]], Awaitable[dict[str, Job]]], refs: Sequence[str]
+    ) -> dict[str, Job]:
         found: dict[str, Job] = {}
-        start = 0
-        while part := keys[start : start + JOBS_PER_READ]:
-            count, jobs = self._ask(_read_first_jobs, name, arguments, part)
-            found |= jobs
-            start += count
+        for start in range(0, len(refs), JOBS_PER_READ):
+            page = refs[start : start + JOBS_PER_READ]
+            sizes = Counter(await self.measure_jobs(self._namespace, page) if page[1:] else {})
+            for part in divide_by_cost(page, sizes.__getitem__, BYTES_PER_READ):
+                found |= await read(part)
         return found
 
 
@@ -174,10 +187,14 @@ class _NodeVault(Vault):
     """A copy of the node's secrets of one namespace."""
 
     def __init__(
-        self, workspace: Workspace, content: VaultContent, options: ResourceOptions
+        self,
+        workspace: Workspace,
+        store: _NodeStore,
+        content: VaultContent,
+        options: ResourceOptions,
     ) -> None:
         super().__init__(
-            store=cast("Any", None),
+            store=store,
             cipher=options.cipher,
             now=workspace.now,
             external=ExternalSecrets(content.rules),
@@ -192,7 +209,7 @@ class _NodeVault(Vault):
 
     @override
     async def read_source(self, namespace: str, source: SecretSource) -> str:
-        return self._ask(_read_source, source)  # type: ignore[no-any-return]
+        return self._ask(_read_source, source)
 
     def _load(self, content: VaultContent) -> None:
         self._decrypted, self.undecryptable = content.decrypted, content.undecryptable
@@ -207,7 +224,7 @@ class _Host:
     services: Services
     turn: Turn
     namespace: str
-    body: AsyncIterator[bytes] | None
+    body: list[bytes]
 
 
 async def _with_time(
@@ -217,7 +234,7 @@ async def _with_time(
 
 
 async def _next_chunk(host: _Host) -> bytes | None:
-    return None if host.body is None else await anext(host.body, None)
+    return host.body.pop(0) if host.body else None
 
 
 async def _require_memory(host: _Host, size: int) -> None:
@@ -236,22 +253,17 @@ async def _save(
     return await function(ResourceServices(**own), *arguments, **options)
 
 
-async def _call_store(
-    host: _Host, name: str, arguments: Sequence[object], options: Mapping[str, object]
-) -> object:
-    if "audit" in options:  # Only writes have it.
-        host.turn.note_saving()
-    return await getattr(host.services.factory.store, name)(*arguments, **options)
+async def _require_process(host: _Host) -> None:
+    host.turn.require_process()
 
 
-async def _read_first_jobs(
-    host: _Host, name: str, arguments: Sequence[object], keys: Sequence[str]
-) -> tuple[int, object]:
-    """Look up as many keys as fit into one read; return their number and the jobs."""
-    if len(keys) > 1:
-        sizes = await host.services.factory.store.measure_jobs(host.namespace, keys)
-        keys = next(divide_by_cost(keys, lambda key: sizes.get(key, 0), BYTES_PER_READ))
-    return len(keys), await _call_store(host, name, (*arguments, keys), {})
+async def _read_store(host: _Host, call: StoreCall[T]) -> T:
+    return await call(host.services.factory.store)
+
+
+async def _write_store(host: _Host, call: StoreCall[T]) -> T:
+    host.turn.note_saving()
+    return await call(host.services.factory.store)
 
 
 async def _require_documents(
@@ -259,13 +271,6 @@ async def _require_documents(
 ) -> None:
     size = await host.services.factory.store.measure_documents(namespace, *kinds)
     await _require_memory(host, DOCUMENT_COPIES * size)
-
-
-async def _list_documents(
-    host: _Host, namespace: str | None, kinds: Sequence[DocumentKind]
-) -> object:
-    await _require_documents(host, namespace, kinds)
-    return await host.services.factory.store.list_documents(namespace, *kinds)
 
 
 async def _refresh_secrets(host: _Host, known: int) -> VaultContent | None:
