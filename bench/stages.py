@@ -50,6 +50,8 @@ PLACES: Sequence[tuple[str, str, str]] = (
     (CLAIM, "engine/claiming.py", ""),
     (CLAIM, "engine/claim_loops.py", ""),
     (CLAIM, "store/sql/claims/due_work.py", ""),
+    (CLAIM, "store/sql/claims/loading.py", ""),
+    (CLAIM, "store/sql/claims/assignment.py", ""),
     (CLAIM, "store/sql/claims/candidates.py", ""),
     (CLAIM, "store/sql/jobs/cache.py", ""),
     (CLAIM, "store/sql/claims/store.py", "claim"),

@@ -3,7 +3,6 @@
 import asyncio
 from collections import Counter
 from dataclasses import replace
-from itertools import pairwise
 
 import pytest
 
@@ -147,7 +146,8 @@ def test_the_calls_that_the_largest_job_catches_up_on_are_spread_out():
         )
         assert len(large_calls) == len(small_calls) == 20
         assert small_calls[-1] - small_calls[0] < 0.1
-        assert min(after - before for before, after in pairwise(large_calls)) > 0.1
+        # Six fill the namespace's share, and each counts for a second.
+        assert all(large_calls[at + 7] - large_calls[at] > 0.9 for at in range(13))
 
     World().run(story)
 

@@ -212,7 +212,6 @@ def claim_request(
     is_shared: bool = False,
     scope: ClaimScope | None = None,
     held_bytes: dict[str, int] | None = None,
-    resting: frozenset[str] = frozenset(),
 ) -> ClaimRequest:
     """A claim by a node with plenty of room, one second ahead."""
     return ClaimRequest(
@@ -228,7 +227,6 @@ def claim_request(
         is_shared=is_shared,
         scope=scope,
         held_bytes=held_bytes or {},
-        resting=resting,
     )
 
 

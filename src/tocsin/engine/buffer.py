@@ -125,14 +125,12 @@ class ClaimBuffer:
         """Yield a job's claims."""
         yield from tuple(self._by_job.get(job_id, ()))
 
-    def add(self, claim: Claim, not_before: Millis = 0) -> BufferedClaim | None:
+    def add(self, claim: Claim) -> BufferedClaim | None:
         """Buffer a claim; return ``None`` for a duplicate."""
         execution = claim.execution
         if execution.id in self._by_id:
             return None
         buffered = BufferedClaim(claim)
-        if not_before:
-            buffered.leaves_at = max(buffered.leaves_at, not_before)
         self._by_id[execution.id] = buffered
         of_job = self._by_job.setdefault(execution.job_id, [])
         of_job.append(buffered)

@@ -9,7 +9,7 @@ from itertools import islice
 
 from tocsin.domain.jobs.model import Job
 from tocsin.engine.buffer import BufferedClaim, ClaimBuffer
-from tocsin.engine.held_definitions import HeldDefinitions
+from tocsin.engine.held_payloads import HeldPayloads
 from tocsin.engine.lanes import RESERVE, LaneScheduler
 
 CHECK_INTERVAL = 0.01
@@ -68,7 +68,7 @@ class ClaimCapacity:
         self._waiters: dict[Callable[[], None], CapacityWaiter] = {}
         """Keyed by callback."""
         self._check_timer: asyncio.TimerHandle | None = None
-        self.definitions = HeldDefinitions(claims)
+        self.payloads = HeldPayloads(claims)
         self.fetches: list[ClaimFetch] = []
         self._unconfirmed = 0
 

@@ -115,8 +115,7 @@ class Claimer:
             yielding=self.dispatcher.yielding,
             is_shared=self.is_shared,
             scope=scope,
-            held_bytes=self.dispatcher.capacity.definitions.by_namespace(self.clock.monotonic()),
-            resting=self.dispatcher.capacity.definitions.find_resting(self.clock.monotonic()),
+            held_bytes=self.dispatcher.capacity.payloads.by_namespace(self.clock.monotonic()),
         )
         with self._track_ownership_change(ahead + exact):
             if turns is not None and (turn := turns.next_turn(request)) is not None:
@@ -176,7 +175,7 @@ class Claimer:
                 # Publish before their replacements start.
                 self._bus.publish(ExecutionsChanged(executions=claimed.closed))
             await self._buffer_claims(incarnation, claimed, fetch)
-            self.dispatcher.capacity.definitions.add(claimed, self.clock.monotonic())
+            self.dispatcher.capacity.payloads.add(claimed, self.clock.monotonic())
         skipped = None if request.scope is None else request.scope.skipped_namespaces
         source = (request.ahead_limit > 0, skipped)
         self.dispatcher.backlog.note_claim(source, claimed, request.now)
@@ -209,7 +208,6 @@ class Claimer:
     ) -> None:
         """Add claims to the buffer, yielding between batches so that due calls can start."""
         claims = claimed.claims
-        delays = self.dispatcher.capacity.definitions.space_out(claimed, self.clock.monotonic())
         for start in range(0, len(claims), BUFFER_BATCH):
             if start:
                 await asyncio.sleep(0)
@@ -217,7 +215,7 @@ class Claimer:
                     raise LeaseRevoked(incarnation)
             part = claims[start : start + BUFFER_BATCH]
             fetch.expected = len(claims) - start - len(part)
-            self.dispatcher.add_claims(part, delays)
+            self.dispatcher.add_claims(part)
 
     async def _publish_completed_jobs(self, claimed: ClaimResult) -> None:
         jobs_by_id: dict[str, Job] = {claim.job.id: claim.job for claim in claimed.claims}

@@ -1,4 +1,4 @@
-"""Claims decode few large definitions at once, and nothing else about a fire decodes any."""
+"""Claims read few large definitions at once, and nothing else about a fire decodes their bodies."""
 
 import pytest
 from msgspec.structs import replace
@@ -8,9 +8,9 @@ from tests.support.build import HOUR, NOW, SECOND, at, every, fail, job, trigger
 from tests.support.drive import claim, join, record, trigger
 from tests.support.pools import put_pool
 from tocsin.domain.jobs.model import Misfire, Overlap
-from tocsin.domain.targets.http import HttpTarget
+from tocsin.domain.targets.http import EncodedBody, HttpTarget
 from tocsin.engine.buffer import ClaimBuffer
-from tocsin.engine.held_definitions import HeldDefinitions
+from tocsin.engine.held_payloads import HeldPayloads
 from tocsin.store.port import ClaimScope
 
 BODY = [[]] * 35_000
@@ -27,12 +27,12 @@ async def _node(store):
 
 @pytest.fixture
 def decoded(monkeypatch):
-    """Gets an entry whenever a large body is decoded."""
+    """Gets an entry whenever a large job is read."""
     decode, bodies = HttpTarget.from_json, []
 
     def count(data):
         if data.get("body"):
-            bodies.append(len(data["body"]))
+            bodies.append(data["body"])
         return decode(data)
 
     monkeypatch.setattr(HttpTarget, "from_json", count)
@@ -104,7 +104,7 @@ async def test_large_jobs_without_room_do_not_hide_a_small_one(store, monkeypatc
 async def test_a_definition_is_held_until_its_claim_leaves_and_for_a_second(store):
     await add_due(store, large("large"), job("small", at(NOW)))
     claimed, buffer = await claim(store), ClaimBuffer(many_of_job=10)
-    held = HeldDefinitions(buffer)
+    held = HeldPayloads(buffer)
     for each in claimed.claims:
         buffer.add(each)
     held.add(claimed, 0)
@@ -119,7 +119,7 @@ async def test_a_definition_is_held_until_its_claim_leaves_and_for_a_second(stor
 async def test_a_definition_counts_although_its_run_only_joins_a_queue(store):
     await put_pool(store, concurrency=0)
     await add_due(store, large("large", pool="db"))
-    claimed, held = await claim(store), HeldDefinitions(ClaimBuffer(many_of_job=10))
+    claimed, held = await claim(store), HeldPayloads(ClaimBuffer(many_of_job=10))
     held.add(claimed, 0)
     assert not claimed.claims
     assert held.by_namespace(0.5)["default"] > 64 * len(BODY)
@@ -131,24 +131,19 @@ async def test_full_namespaces_leave_room_for_one_that_holds_little(store):
     assert await started(store, held_bytes=held) == ["other"]
 
 
-async def test_namespaces_rest_in_turn_after_the_largest_definitions(store):
-    jobs = [
-        large(name, NOW - 9 + at, namespace=name[0]) for at, name in enumerate(["a1", "b1", "a2"])
+async def test_a_claim_takes_one_of_the_runs_that_the_largest_job_catches_up_on(store):
+    late = large("large", misfire=Misfire(grace=HOUR))
+    await add_due(store, replace(late, spec=replace(late.spec, schedule=every(SECOND))))
+    rounds = [(await claim(store, NOW + 2 * SECOND)).claims for _ in range(3)]
+    assert [[each.execution.due - NOW for each in part] for part in rounds] == [
+        [0],
+        [1_000],
+        [2_000],
     ]
-    await add_due(store, *jobs, large("medium", body=[[]] * 300, namespace="c"))
-    held = HeldDefinitions(ClaimBuffer(many_of_job=10))
-    for name in ("a1", "b1", "medium"):
-        claimed = await claim(store, resting=held.find_resting(0))
-        assert [each.job.name for each in claimed.claims] == [name]
-        held.add(claimed, 0)
-    assert claimed.wake_at < NOW + SECOND
-    assert [held.find_resting(now) for now in (0.2, 0.4, 0.6)] == [{"a", "b"}, {"b"}, set()]
-    assert await started(store) == ["a2"]
 
 
-@pytest.mark.parametrize("lists", [len(BODY), 300])
-async def test_the_runs_of_a_large_job_search_its_body_once(store, monkeypatch, lists):
-    one = large("large", body=[*BODY[:lists], "since {{ attempt }}"], misfire=Misfire(grace=HOUR))
+async def test_the_runs_of_a_large_job_search_its_body_once(store, monkeypatch):
+    one = large("large", body=[*BODY[:300], "since {{ attempt }}"], misfire=Misfire(grace=HOUR))
     await add_due(store, replace(one, spec=replace(one.spec, schedule=every(SECOND))))
     search, searches = HttpTarget.placeholders, []
     monkeypatch.setattr(HttpTarget, "placeholders", lambda self: searches.append(1) or search(self))
@@ -156,7 +151,8 @@ async def test_the_runs_of_a_large_job_search_its_body_once(store, monkeypatch, 
     assert len(searches) == 1
 
 
-async def test_the_forecast_results_and_alerts_decode_no_large_definition(store, decoded):
+async def test_the_forecast_results_and_alerts_decode_no_large_body(store, decoded, monkeypatch):
+    monkeypatch.delattr(EncodedBody, "decode")
     await add_due(store, large("large"))
     decoded.clear()
     await store.upcoming_fires(
@@ -168,4 +164,4 @@ async def test_the_forecast_results_and_alerts_decode_no_large_definition(store,
         decoded.clear()
         await record(store, *(fail(each, now) for each in claims))
         await store.reconcile_alerts(now, full=True)
-        assert not decoded
+        assert all(isinstance(body, EncodedBody) for body in decoded)

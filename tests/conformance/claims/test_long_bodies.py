@@ -10,7 +10,7 @@ from tests.support.pools import put_pool
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.jobs.model import Overlap
 from tocsin.engine.buffer import ClaimBuffer
-from tocsin.engine.held_definitions import HeldDefinitions
+from tocsin.engine.held_payloads import HeldPayloads
 from tocsin.store.port import ExecutionQuery
 
 FULL = {"default": 32 << 20}
@@ -124,7 +124,7 @@ async def test_bodies_without_room_do_not_hide_another_run(store, monkeypatch):
 async def test_a_body_counts_while_its_claim_is_held(store, fields):
     ((run_id, text),) = (await add_triggers(store, 1, **fields)).items()
     claimed, buffer = await claim(store), ClaimBuffer(many_of_job=10)
-    held = HeldDefinitions(buffer)
+    held = HeldPayloads(buffer)
     buffer.add(claimed.claims[0])
     held.add(claimed, 0)
     assert held.by_namespace(60) == {"default": len(text.encode())}

@@ -85,9 +85,7 @@ class ClaimRequest:
     """Whether several namespaces use the store, so that the claim must be short."""
     scope: ClaimScope | None = None
     held_bytes: Mapping[str, int] = field(default_factory=dict)
-    """The ``large_definitions`` that the node's claims still hold, by namespace."""
-    resting: frozenset[str] = frozenset()
-    """Namespaces whose large definitions must wait, because one has just taken long to decode."""
+    """The ``payloads`` that the node's claims still hold, by namespace."""
 
     @property
     def is_urgent(self) -> bool:
@@ -135,7 +133,7 @@ class ClaimResult:
 
     Queued executions and the queues of pools are excluded, as a scope has no bound for them.
     """
-    large_definitions: Mapping[str, tuple[str, int]] = field(default_factory=dict)
+    payloads: Mapping[str, tuple[str, int]] = field(default_factory=dict)
     """The namespace and bytes of each definition or long body that was read, by job or run id."""
 
 

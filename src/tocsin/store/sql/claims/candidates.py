@@ -10,7 +10,6 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.store.port import OVERDUE_AFTER, ClaimRequest, ClaimScope, newest_work_quota
-from tocsin.store.sql.claims.definition_budget import DefinitionBudget
 from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
 from tocsin.store.sql.common.statements import ClaimExclusions, DueTimer, Statements
 from tocsin.store.sql.executions.tables import WAITING, executions
@@ -31,8 +30,6 @@ Candidate: TypeAlias = tuple[Millis, str, bool, Any]
 """The due instant, the id of the job or execution, whether it is exact, the row."""
 
 _AVAILABLE_AT = EXECUTION_COLUMNS.index("available_at")
-_INPUT = EXECUTION_COLUMNS.index("input")
-_DUE = EXECUTION_COLUMNS.index("due")
 
 
 def _overflow_time(due: Column[int], *, exact: bool, since: str) -> ColumnElement[int]:
@@ -108,40 +105,6 @@ def read_due_work(conn: Connection, statements: Statements, request: ClaimReques
             rows += queued
             more_queued = len(queued) == size
     return DueWork(timers, rows, more_queued or bool(unread_from), unread_from)
-
-
-def order_large_jobs(
-    large: Mapping[str, str], work: DueWork, request: ClaimRequest
-) -> list[tuple[str, str]]:
-    """Sort job ids and their namespaces by their oldest work, with yielding namespaces last."""
-    # A timer's fire time, because postponing it must not cost it its place.
-    times = [(timer[1], timer[0]) for _, timer in work.timers]
-    times += [(row[_DUE], row[1]) for row in work.executions]
-    oldest = {job_id: at for at, job_id in sorted(times, reverse=True)}
-    return sorted(large.items(), key=lambda job: (job[1] in request.yielding, oldest[job[0]]))
-
-
-def order_bodies(rows: Sequence[Row]) -> list[Row]:
-    """Sort the executions that have a body by the time that postponing them does not change."""
-    return sorted((row for row in rows if row[_INPUT] is not None), key=itemgetter(_DUE))
-
-
-def omit_passed_over(work: DueWork, budget: DefinitionBudget, rows: list[Row]) -> DueWork:
-    """Reduce work to the loaded jobs and the ``rows`` that were read. What has room comes next."""
-    left = budget.passed_over
-    next_up = left - budget.without_room
-    times = [timer[2] for _, timer in work.timers if timer[0] in next_up]
-    times += [
-        row[_AVAILABLE_AT] or row[_DUE]
-        for row in work.executions
-        if not next_up.isdisjoint(row[:2])
-    ]
-    return DueWork(
-        timers=[(exact, timer) for exact, timer in work.timers if timer[0] not in left],
-        executions=rows,
-        more=work.more or bool(next_up),
-        unread_from=work.unread_from + times,
-    )
 
 
 def order_candidates(

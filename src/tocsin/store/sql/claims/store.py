@@ -17,7 +17,7 @@ from tocsin.store.port import (
     Planner,
     RecordResult,
 )
-from tocsin.store.sql.claims.due_work import ClaimTransaction
+from tocsin.store.sql.claims.due_work import claim_due_work
 from tocsin.store.sql.claims.duplicate_results import (
     build_execution_update,
     cancel_forbidden_retries,
@@ -57,7 +57,7 @@ class SqlClaims(StoreBase, ClaimStore):
     @override
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:
         return await self._write(
-            lambda tx: ClaimTransaction(tx, request, plan).run(),
+            lambda tx: claim_due_work(tx, request, plan),
             "urgent" if request.is_urgent else "engine",
         )
 

@@ -16,17 +16,15 @@ from tocsin.domain.executions.model import Execution, State, close_execution, un
 from tocsin.domain.instant import Millis
 from tocsin.domain.pools.model import PoolLoad
 from tocsin.store.port import Claim, ClaimRequest
-from tocsin.store.sql.claims.definition_budget import DefinitionBudget
 from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.rows import node_from_row
-from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS
+from tocsin.store.sql.executions.payload_budget import PayloadBudget
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import write_execution_states
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import job_capabilities, jobs
 from tocsin.store.sql.nodes.tables import nodes
 from tocsin.store.sql.pools.entries import (
@@ -130,17 +128,8 @@ class _Head(NamedTuple):
 class PoolAdmission:
     """Claims waiting executions in queue order, as far as their pools' limits allow."""
 
-    def __init__(
-        self,
-        conn: Connection,
-        statements: Statements,
-        cache: JobCache,
-        request: ClaimRequest,
-        budget: DefinitionBudget,
-    ) -> None:
+    def __init__(self, conn: Connection, request: ClaimRequest, budget: PayloadBudget) -> None:
         self._conn = conn
-        self._statements = statements
-        self._cache = cache
         self._request = request
         self._budget = budget
         self._expiries_left = CHUNK
@@ -324,22 +313,17 @@ class PoolAdmission:
         rows = conn.execute(_LOCK_WAITERS, {"ids": [one.execution_id for one in waiters]})
         locked = {row.id: row for row in rows}
         queued = [locked[one.execution_id] for one in waiters if one.execution_id in locked]
-        by_id = {row[0]: row for row in self._budget.complete_rows(queued)}
         # A job that is being edited is skipped, so that its old definition does not run.
         job_ids = sorted({one.job_id for one in waiters})
         versions = {row.id: row.version for row in conn.execute(_LOCK_JOBS, {"ids": job_ids})}
-        definitions, large = self._cache.load_small(conn, self._statements, list(versions.items()))
-        if large:
-            in_order = dict.fromkeys(waiter.job_id for waiter in waiters if waiter.job_id in large)
-            definitions |= self._budget.load((job_id, large[job_id]) for job_id in in_order)
-            left = (large.keys() - definitions.keys()) & self._budget.passed_over
-            versions = {job_id: at for job_id, at in versions.items() if job_id not in left}
+        definitions, whole, _ = self._budget.load(versions, queued, from_pools=True)
+        by_id = {row[0]: row for row in whole}
         claims: dict[PoolKey, list[Claim]] = defaultdict(list)
         cancelled: list[Execution] = []
         released: list[str] = []
         for waiter in waiters:
             row = by_id.get(waiter.execution_id)
-            if row is None or waiter.job_id not in versions or not self._budget.reserve_body(row):
+            if row is None or waiter.job_id not in versions:
                 self._schedule_next_claim(now + LOCKED_RETRY)
                 continue
             execution = try_decode_execution(row)

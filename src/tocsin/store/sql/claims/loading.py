@@ -1,0 +1,138 @@
+"""The step of a claim that loads due work with everything that its decisions need."""
+
+from collections.abc import Mapping, Sequence
+from typing import NamedTuple
+
+from msgspec.structs import replace
+from sqlalchemy import Connection
+
+from tocsin.domain.claims.misfire_and_overlap import (
+    LiveCounts,
+)
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job, Overlap
+from tocsin.store.port import ClaimRequest
+from tocsin.store.sql.claims.candidates import (
+    Candidate,
+    DueWork,
+    order_candidates,
+    read_due_work,
+)
+from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, EXECUTION_WIDTH
+from tocsin.store.sql.common.statements import DueTimer
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.payload_budget import PayloadBudget
+from tocsin.store.sql.executions.since_windows import find_windowed
+from tocsin.store.sql.executions.unfinished import (
+    load_planned_fire_times,
+    postpone_unprocessable_work,
+)
+
+ROOM_RETRY_DELAY: Millis = 100
+"""When to look again whether the node has room for a payload, or a revision is done."""
+
+NONE_LIVE = LiveCounts()
+
+_AVAILABLE_AT, _DUE = map(EXECUTION_COLUMNS.index, ("available_at", "due"))
+_ALLOW = Overlap.ALLOW  # For speed: see domain/value.py.
+
+
+class LoadedWork(NamedTuple):
+    """The due work that a claim may take."""
+
+    candidates: Sequence[Candidate]
+    """In the order in which to take them."""
+    jobs: Mapping[str, Job]
+    lost_jobs: set[str]
+    """The jobs without a row. Any other that ``jobs`` lacks is unreadable."""
+    windowed: set[str]
+    """The jobs with ``{{ since }}``. Their timers may not be exact, if format 4 wrote them."""
+    live: Mapping[str, LiveCounts]
+    max_runs: Mapping[str, int]
+    """How many runs the timer of each large job may claim."""
+    unreadable: list[str]
+    """The ids of executions."""
+    more: bool
+    unread_from: list[Millis]
+    retry_at: Millis | None
+    """When to come back for the work that the budget has left."""
+
+
+def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget) -> LoadedWork:
+    """Lock and load due timers and executions, as far as the budget allows."""
+    work, retry_at = read_due_work(tx.conn, tx.statements, request), None
+    versions = {timer[0]: timer[4] for _, timer in work.timers}
+    versions.update({row[1]: row[EXECUTION_WIDTH] for row in work.executions})
+    jobs, rows, left = budget.load(versions, work.executions, work.timers)
+    if left:
+        work = _leave_work(tx.conn, request, work, left)
+        retry_at = request.now + (1 if work.more else ROOM_RETRY_DELAY)
+    candidates: list[Candidate] = [
+        (timer[2], timer[0], exact, timer) for exact, timer in work.timers
+    ]
+    unreadable = []
+    for row in rows:
+        if (execution := try_decode_execution(row)) is None:
+            unreadable.append(row[0])
+            continue
+        leaves_at = execution.due if execution.available_at is None else execution.available_at
+        candidates.append((leaves_at, execution.id, execution.exact, execution))
+    windowed = set(find_windowed(jobs.values()))
+    return LoadedWork(
+        candidates=candidates and order_candidates(candidates, request, jobs),
+        jobs=jobs,
+        lost_jobs={row[1] for row in rows if row[EXECUTION_WIDTH] is None},
+        windowed=windowed,
+        live=_count_live_runs(tx, work.timers, jobs, windowed, request.now) if work.timers else {},
+        max_runs=budget.limit_runs(),
+        unreadable=unreadable,
+        more=work.more,
+        unread_from=work.unread_from,
+        retry_at=retry_at,
+    )
+
+
+def _leave_work(
+    conn: Connection, request: ClaimRequest, work: DueWork, left: Mapping[str, bool]
+) -> DueWork:
+    """Take out the timers that the budget has left. What the node has room for comes next."""
+    timers = {timer[0]: timer[2] for _, timer in work.timers if timer[0] in left}
+    runs = {row[0]: row[_AVAILABLE_AT] or row[_DUE] for row in work.executions if row[0] in left}
+    if work.more:  # What has no room may hide other work.
+        postpone_unprocessable_work(
+            conn,
+            [key for key in timers if not left[key]],
+            [key for key in runs if not left[key]],
+            request.ahead_until + 5 * ROOM_RETRY_DELAY,
+        )
+    next_up = [due for key, due in (timers | runs).items() if left[key]]
+    return work._replace(
+        timers=[(exact, timer) for exact, timer in work.timers if timer[0] not in left],
+        more=work.more or bool(next_up),
+        unread_from=work.unread_from + next_up,
+    )
+
+
+def _count_live_runs(
+    tx: Transaction,
+    timers: Sequence[tuple[bool, DueTimer]],
+    jobs: Mapping[str, Job],
+    windowed: set[str],
+    now: Millis,
+) -> dict[str, LiveCounts]:
+    conn, statements = tx.conn, tx.statements
+    exclusive, replacing = [], []
+    for exact, timer in timers:
+        # Any other job allows overlap.
+        job = jobs.get(timer[0]) if exact or timer[0] in windowed else None
+        if job is not None and job.spec.applied_overlap is not _ALLOW:
+            exclusive.append(job.id)
+            if job.spec.execution_overlap is Overlap.REPLACE:
+                replacing.append(job.id)
+    if replacing:
+        statements.lock_unfinished(conn, replacing)
+    live = statements.count_unfinished(conn, exclusive) if exclusive else {}
+    for job_id, times in load_planned_fire_times(conn, statements, timers, jobs, now=now).items():
+        live[job_id] = replace(live.get(job_id, NONE_LIVE), planned=times)
+    return live
