@@ -23,6 +23,7 @@ HISTORY = {
 
 NOT_AGED = {
     "filled by test_leftovers.py": "requests",
+    "rows of an execution, read and deleted by its id": "trigger_bodies",
     "filled by test_old_jobs.py": "jobs job_tags health",
     "rows of a job, deleted with it": (
         "timers job_capabilities job_deadlines job_hooks job_parents job_windows history_marks "

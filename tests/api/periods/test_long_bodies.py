@@ -59,7 +59,7 @@ async def test_a_repair_sends_it(site, failed):
 
 
 async def test_a_lost_body_fails_the_call_instead_of_sending_another(site, failed):
-    await site.api.store._db.write(lambda conn: conn.execute(text("DELETE FROM output_chunks")))
+    await site.api.store._db.write(lambda conn: conn.execute(text("DELETE FROM trigger_bodies")))
     assert "lost or damaged" in await shown(site, failed)
     await site.api.ask("POST", f"{EXECUTIONS}/{failed}/retry", status=202)
     await site.go()

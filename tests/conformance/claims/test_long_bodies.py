@@ -3,15 +3,19 @@
 import json
 
 import pytest
+from sqlalchemy import select
 
-from tests.support.build import HOUR, NOW, SECOND, at, current_node, fail, job, triggered
+from tests.support.build import HOUR, NOW, SECOND, at, current_node, fail, job, succeed, triggered
 from tests.support.drive import add, claim, record, trigger
 from tests.support.pools import put_pool
 from tocsin.domain.executions.model import Reason
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.jobs.model import Overlap
 from tocsin.engine.buffer import ClaimBuffer
 from tocsin.engine.held_payloads import HeldPayloads
 from tocsin.store.port import ExecutionQuery
+from tocsin.store.sql.executions.tables import output_chunks, trigger_bodies
+from tocsin.store.sql.nodes.formats import store_format
 
 FULL = {"default": 32 << 20}
 KINDS = pytest.mark.parametrize("fields", [{}, {"pool": "db"}], ids=["plain", "pool"])
@@ -51,6 +55,27 @@ async def test_each_run_gets_its_body_and_a_claim_reads_few(store, fields):
         assert found == expected or claimed.more or claimed.wake_at < NOW + SECOND
     assert found == expected
     assert bodies_of(await store.owned_claims("inc-a")) == expected
+
+
+async def list_owners(store):
+    """Return the ids of the runs with a body in the output, and in the table of bodies."""
+    queries = [select(table.c.execution_id) for table in (output_chunks, trigger_bodies)]
+    return await store._db.read(lambda conn: [set(conn.scalars(query)) for query in queries])
+
+
+async def test_bodies_from_before_and_after_the_upgrade_are_sent_and_expire(store):
+    await store._db.write(lambda conn: store_format(conn, FORMAT - 1))
+    old = await add_triggers(store, 1, "old")
+    await store._db.write(lambda conn: store_format(conn, FORMAT))
+    new = await add_triggers(store, 10, "new")
+    assert await list_owners(store) == [set(old), set(new)]
+    assert not await store.read_output(min(old), offset=0, limit=10)
+    claims = [each for _ in range(2) for each in (await claim(store)).claims]
+    assert bodies_of(claims) == old | new
+    await record(store, *(succeed(each, NOW) for each in claims))
+    for left in (3, 0):  # A transaction deletes 2 MB.
+        await store.delete_history(before=NOW + HOUR, limit=500)
+        assert list(map(len, await list_owners(store))) == [0, left]
 
 
 async def test_a_queued_run_gets_its_body(store):

@@ -55,6 +55,7 @@ REVISIONS = (
     "0031",
     "0032",
     "0033",
+    "0034",
 )
 """All revision ids, oldest first."""
 

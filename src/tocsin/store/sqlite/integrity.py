@@ -15,7 +15,8 @@ _STEPS_PER_DEADLINE_CHECK = 1_000_000
 # The history comes last, so that all definitions are checked even if time runs out.
 _TABLES = """
     SELECT name FROM sqlite_master WHERE type = 'table' AND rootpage > 0
-    ORDER BY name = 'executions', name IN ('audit', 'reports', 'report_bodies', 'output_chunks')"""
+    ORDER BY name = 'executions',
+        name IN ('audit', 'reports', 'report_bodies', 'output_chunks', 'trigger_bodies')"""
 
 
 def find_damage(path: str, timeout: float) -> str | None:

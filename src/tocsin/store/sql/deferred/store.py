@@ -61,7 +61,13 @@ from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.executions.descriptions import AttemptDescriber
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.executions.output import read_output
-from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions, output_chunks
+from tocsin.store.sql.executions.tables import (
+    CLAIMED,
+    LIVE,
+    executions,
+    output_chunks,
+    trigger_bodies,
+)
 from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.tables import outages
@@ -343,7 +349,7 @@ class SqlDeferred(StoreBase, DeferredStore):
     @write_transaction
     def delete_run_history(self, tx: Transaction, *, before: Millis, limit: int) -> int:
         count = 0
-        for table in (output_chunks, deferred_attempts):
+        for table in (output_chunks, trigger_bodies, deferred_attempts):
             key, owner = tuple(table.primary_key), table.c.execution_id
             orphans = select(*key).where(
                 owner < min_id_at_time(before), ~exists().where(executions.c.id == owner)

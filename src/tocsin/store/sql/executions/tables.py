@@ -101,6 +101,13 @@ job_windows = Table(
     sqlite_with_rowid=False,
 )
 
+trigger_bodies = Table(
+    "trigger_bodies",
+    metadata,
+    Column("execution_id", Id, primary_key=True),
+    Column("data", LargeBinary, nullable=False),
+)
+
 output_chunks = Table(
     "output_chunks",
     metadata,

@@ -1,27 +1,32 @@
 """Long bodies of triggers, which are stored apart so that reading many executions stays cheap.
 
-A body is the chunk of output that ends at offset 0, because a release that shares its database with
-0.3.0 cannot add a table. So it is copied and deleted with the output.
+Format 5 stores a body as the chunk of output that ends at offset 0. Those expire with their runs,
+because finding them all would take a scan of the output.
 """
 
 from collections.abc import Sequence
 
 from msgspec.structs import replace
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection, select, union_all
 
 from tocsin.domain.executions.model import Execution, unread_body, unread_body_size
+from tocsin.domain.formats import FORMAT
 from tocsin.store.port import Claim
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.row_batches import insert_rows
-from tocsin.store.sql.executions.tables import output_chunks
+from tocsin.store.sql.executions.tables import output_chunks, trigger_bodies
+from tocsin.store.sql.nodes.formats import load_format
 
 MAX_INLINE = 1_024
 """The characters of the longest body that stays in its execution's row."""
 
 _chunk = output_chunks.c
-_BODIES = select(_chunk.execution_id, _chunk.data).where(
-    in_ids(_chunk.execution_id), _chunk.start_offset < 0
+_BODIES = union_all(
+    select(trigger_bodies).where(in_ids(trigger_bodies.c.execution_id)),
+    select(_chunk.execution_id, _chunk.data).where(
+        in_ids(_chunk.execution_id), _chunk.start_offset < 0
+    ),
 )
 
 
@@ -32,17 +37,15 @@ def store_bodies(conn: Connection, runs: Sequence[Execution]) -> Sequence[Execut
     }
     if not bodies:
         return runs
-    rows = [
-        {
-            "execution_id": execution_id,
-            "start_offset": -len(data),
-            "end_offset": 0,
-            "attempt": 0,
-            "data": data,
-        }
-        for execution_id, data in bodies.items()
-    ]
-    insert_rows(conn, output_chunks, rows, "skip")
+    rows = [{"execution_id": run_id, "data": data} for run_id, data in bodies.items()]
+    if load_format(conn) >= FORMAT:
+        insert_rows(conn, trigger_bodies, rows, "skip")
+    else:
+        chunks = [
+            {**row, "start_offset": -len(row["data"]), "end_offset": 0, "attempt": 0}
+            for row in rows
+        ]
+        insert_rows(conn, output_chunks, chunks, "skip")
     return [
         replace(run, input=unread_body(len(bodies[run.id]))) if run.id in bodies else run
         for run in runs

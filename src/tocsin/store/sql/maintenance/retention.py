@@ -8,12 +8,13 @@ those later.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, bindparam, case, delete, or_, select, text, tuple_, update
+from sqlalchemy import Connection, bindparam, case, delete, func, or_, select, text, tuple_, update
 
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.executions.model import State, fire_time_from_id
 from tocsin.domain.executions.retention import LATE_END
 from tocsin.domain.instant import DAY, Millis
+from tocsin.store.port.write_cost import divide_by_cost
 from tocsin.store.sql.backfills.tables import backfills
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.id_lists import in_ids
@@ -29,6 +30,7 @@ from tocsin.store.sql.executions.tables import (
     job_windows,
     output_chunks,
     success_gaps,
+    trigger_bodies,
 )
 from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, health, job_tags, jobs, timers
@@ -121,6 +123,11 @@ _OUTPUT = BulkQuery(
     .limit(bindparam("limit"))
 )
 _DELETE_OUTPUT = delete(output_chunks).where(in_ids(output_chunks.c.execution_id))
+_HAS_BODY = in_ids(trigger_bodies.c.execution_id)
+_BODY_SIZES = select(trigger_bodies.c.execution_id, func.length(trigger_bodies.c.data)).where(
+    _HAS_BODY
+)
+_DELETE_BODIES = delete(trigger_bodies).where(_HAS_BODY)
 _DELETE_ATTEMPTS = delete(deferred_attempts).where(in_ids(deferred_attempts.c.execution_id))
 _DELETE_EXECUTIONS = delete(executions).where(in_ids(executions.c.id))
 _SUCCESSES_SINCE = select(history_marks.c.job_id, history_marks.c.successes_since).where(
@@ -244,18 +251,26 @@ def next_mark(
 
 
 def delete_executions(conn: Connection, ids: Sequence[str]) -> bool:
-    """Delete finished executions with their output and deferred attempts.
+    """Delete finished executions with their output, bodies and deferred attempts.
 
     If they have too much output for one transaction, deletes a part of it and returns ``False``.
     """
     parts = [{"ids": part} for part in sorted_chunks(ids)]
-    emptied = [_delete_output(conn, part) for part in parts]
+    emptied = [_delete_output(conn, part) and _delete_bodies(conn, part) for part in parts]
     if not all(emptied):
         return False
     for part in parts:
         conn.execute(_DELETE_ATTEMPTS, part)
         conn.execute(_DELETE_EXECUTIONS, part)
     return True
+
+
+def _delete_bodies(conn: Connection, part: Mapping[str, object]) -> bool:
+    """Delete a batch of some executions' bodies; return whether none is left."""
+    bodies = conn.execute(_BODY_SIZES, part).all()
+    if batch := next(divide_by_cost(bodies, lambda body: body[1], OUTPUT_BYTES), ()):
+        conn.execute(_DELETE_BODIES, {"ids": [body.execution_id for body in batch]})
+    return len(batch) == len(bodies)
 
 
 def _delete_output(conn: Connection, part: Mapping[str, object]) -> bool:
