@@ -1,5 +1,8 @@
 """What one namespace's most expensive requests do to another, on a node of 1 GiB.
 
+The promise: the node stays within its memory, loses no lease or run, and starts the other
+namespace's jobs within a second, or within 50 ms at p99 beside an apply of 2,000 small jobs.
+
 The node gets the limit in ``TOCSIN_MEMORY_LIMIT``, which has the same effect as the limit that it
 would read from a container's cgroup. The benchmark makes no cgroup, which needs privileges. It adds
 up the kernel's high-water marks of the node and its workers, and kills the node above the limit.
@@ -26,7 +29,7 @@ from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339
 from tests.support.stalls import PROBE_PATH
 
 from bench.context import Bench
-from bench.heavy_requests import MIB, YEARLY, Request, phases
+from bench.heavy_requests import MIB, ORDINARY, YEARLY, Request, phases
 from bench.jobs import target
 from bench.nodes import sleep_until
 from bench.report import Figure, Figures, percentile
@@ -79,28 +82,32 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
             spans[name] = range(began, now_ms())
     sleep_until(now_ms() + 1_000)
     arrived = {(call.job_id, call.fire_ms): call.at_ns / 1e6 for call in receiver.arrivals()}
-    lateness = {
+    due = {
         name: [
-            arrived.get((job, fire), now_ms()) - fire
+            (job, fire)
             for job, offset in offsets.items()
             for fire in range(span.start // 1_000 * 1_000 + offset, span.stop, 1_000)
             if fire in span
         ]
         for name, span in spans.items()
     }
-    every = [value for values in lateness.values() for value in values]
-    figures.add("lateness p99", "ms", percentile(every, 0.99))
-    for measure in ("ping", "list"):
-        values = [value for span in spans.values() for value in observer.during(measure, span)]
-        figures.add(f"{measure} p99", "ms", percentile(values, 0.99))
-        figures.add(f"{measure} max", "ms", max(values))
-    figures.add("peak memory with workers (VmHWM, no cgroup)", "MiB", observer.peak / MIB)
+    delays = {
+        name: [arrived.get((job, fire), now_ms()) - fire for job, fire in runs]
+        for name, runs in due.items()
+    }
+    for measure, unit, value, promised in (
+        ("peak memory with workers (VmHWM, no cgroup)", "MiB", observer.peak / MIB, LIMIT / MIB),
+        ("lost leases", "", len(list(node.events("lease.lost"))), 0),
+        ("lost runs", "", sum(run not in arrived for runs in due.values() for run in runs), 0),
+        ("start delay max", "ms", max(map(max, delays.values())), 1_000),
+        (f"{ORDINARY}: start delay p99", "ms", percentile(delays[ORDINARY], 0.99), 50),
+    ):
+        figures.add(measure, unit, value, baseline_name="promised", baseline=promised)
+        bench.say(f"{'kept' if value <= promised else 'BROKEN'}: {measure} {value:,.0f} {unit}")
     for name, span in spans.items():
-        figures.add(f"{name}: lateness p99", "ms", percentile(lateness[name], 0.99))
+        figures.add(f"{name}: start delay max", "ms", max(delays[name]))
         responses = [*observer.during("ping", span), *observer.during("list", span)]
-        figures.add(f"{name}: ping and list p99", "ms", percentile(responses, 0.99))
         figures.add(f"{name}: ping and list max", "ms", max(responses))
-        figures.add(f"{name}: held max", "ms", max(observer.during("held", span)))
 
 
 def _send_phase(
@@ -117,7 +124,7 @@ def _send_phase(
             if status >= 500 and status != 507:
                 raise RuntimeError(f"{request.label} got {status}")
             held, ping = (max(observer.during(name, span), default=0) for name in ("held", "ping"))
-            if first and (len(span) > 1_000 or held > 50):
+            if first and (len(span) > 1_000 or held > 250):
                 bench.say(
                     f"{request.label}: {status} in {len(span) / 1_000:.1f} s, held {held:.0f} ms, "
                     f"ping {ping:.0f} ms, "

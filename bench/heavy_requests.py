@@ -1,4 +1,4 @@
-"""The most expensive requests that are known for each route."""
+"""The requests beside which a node keeps its promise. The list is not meant to grow."""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -14,6 +14,7 @@ from tests.support.process import now_ms, rfc3339
 API = "/api/v1"
 MIB = 1_048_576
 YEARLY = {"cron": "0 0 1 1 *"}
+ORDINARY = "applying 2,000 small jobs"
 
 OLD_RULES = "".join(
     f"BEGIN:VEVENT\nUID:{number}\nDTSTART;VALUE=DATE:00010101\n"
@@ -64,6 +65,10 @@ def phases(
         for number, job in enumerate(listed):
             job["after"] = [f"{prefix}-{parent % len(listed)}" for parent in parents(number)]
         return listed
+
+    def ordinary_applies() -> Sequence[Request]:
+        names = [f"small{number}" for number in range(5)]
+        return [file("2,000 jobs", "/apply", name, jobs=jobs(2_000, name)) for name in names]
 
     def applies() -> Sequence[Request]:
         monitors = [{"name": f"monitor-{number}"} for number in range(int(500 * scale))]
@@ -358,6 +363,7 @@ def phases(
             _request("in a large namespace", "DELETE", "/calendars/unused"),
         ]
 
+    yield ORDINARY, ordinary_applies
     yield "applies", applies
     yield "plans", plans
     yield "rehearsals and imports", rehearsals
