@@ -13,7 +13,7 @@ JOB = {
     "schedule": {"cron": "0 0 1 1 *"},
     "target": {"url": "https://example.com/", "body": "x" * 250_000},
 }
-STAGED = "SELECT 1 FROM documents WHERE kind = 'text_part'"
+STAGED = "SELECT 1 FROM job_batch_sections"
 INSERTED = "SELECT 1 FROM jobs"
 COMMITTED = "SELECT 1 FROM audit WHERE action = 'jobs.create'"
 

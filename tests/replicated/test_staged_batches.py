@@ -64,7 +64,7 @@ def test_the_next_leader_has_all_jobs_or_none(entry, end):
         rows = await cluster.agreed()
         usage = await follower.ask(follower.store.storage_usage)
         assert len(rows["jobs"]) == len(rows["timers"]) == usage.jobs == JOBS * is_committed
-        assert not await follower.ask(follower.store.list_unfinished_batches)
+        assert not await follower.ask(follower.store.list_operations)
 
     Cluster(fires=True).run(story)
 

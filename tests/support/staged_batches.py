@@ -51,5 +51,5 @@ async def names(store):
 
 
 async def count_parts(store):
-    query = "SELECT count(*) FROM documents WHERE kind = 'text_part'"
+    query = "SELECT count(*) FROM job_batch_sections"
     return await store._db.read(lambda conn: conn.exec_driver_sql(query).scalar())

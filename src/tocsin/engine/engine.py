@@ -42,6 +42,7 @@ from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
 from tocsin.engine.maintenance.heartbeat import Heartbeat
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
 from tocsin.engine.maintenance.monitor_deadlines import MonitorDeadlines
+from tocsin.engine.maintenance.operations import OperationResumer
 from tocsin.engine.maintenance.outbox import Outbox
 from tocsin.engine.maintenance.reliability_counts import RollupUpdater
 from tocsin.engine.maintenance.reliability_digests import DigestScheduler
@@ -51,8 +52,6 @@ from tocsin.engine.maintenance.retention import (
     MonitorRetention,
     repeat_until_done,
 )
-from tocsin.engine.maintenance.stalled_batches import STALLED_AFTER, BatchResumer
-from tocsin.engine.maintenance.stalled_changes import ChangeResumer
 from tocsin.engine.maintenance.upcoming_fires import FireForecaster, ForecastListener
 from tocsin.engine.maintenance.zone_rules import ZoneRulesSync
 from tocsin.engine.maintenance_poller import WorkPoller
@@ -215,8 +214,9 @@ class Engine:
         )
         self.deferred_timeouts = DeferredTimeouts(store=store, clock=clock, bus=bus)
         self.backfills = BackfillStarter(store=store, clock=clock, bus=bus)
-        self.batches = BatchResumer(store=store)
-        self.changes = ChangeResumer(store=store, now=clock.now, bus=bus)
+        self.operations = OperationResumer(
+            store=store, now=clock.now, bus=bus, wake=self.poller.wake
+        )
         self.dependencies = DependencyChecker(
             store=store, clock=clock, bus=bus, meter=meter, wake=self.poller.wake
         )
@@ -305,16 +305,9 @@ class Engine:
                 step=self.dependencies.step,
             ),
             MaintenanceTask(
-                name="batches",
-                interval=STALLED_AFTER,
-                has_work=self.batches.has_work,
-                step=self.batches.step,
-            ),
-            MaintenanceTask(
-                name="changes",
-                interval=STALLED_AFTER,
-                has_work=self.changes.has_work,
-                step=self.changes.step,
+                name="operations",
+                has_work=lambda pending, _: pending.operations and self._clock.ready,
+                step=self.operations.step,
             ),
             MaintenanceTask(
                 name="retention",
@@ -344,7 +337,7 @@ class Engine:
         return tasks
 
     async def _reorganize(self, now: Millis) -> None:
-        await self._store.finish_large_writes(now)
+        await self._store.delete_abandoned_batches(now)
         await repeat_until_done(self._store.reorganize)
 
     async def _expire_executions(self, now: Millis) -> None:

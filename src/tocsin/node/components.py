@@ -26,6 +26,7 @@ from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.services.sources.service import find_source_problems
 from tocsin.store.port import JobStore, Store  # noqa: TID251
+from tocsin.store.port.operations import OperationKind, OperationStore
 
 _RETENTION_TASKS = {
     "retention": "executions",
@@ -88,15 +89,18 @@ async def _check_limits(
     return found
 
 
-async def _check_batches(store: JobStore, _known: Sequence[Problem], _now: Millis) -> list[Problem]:
+async def _check_batches(
+    store: OperationStore, _known: Sequence[Problem], _now: Millis
+) -> list[Problem]:
     return [
         kinds.BATCH_UNFINISHED.problem(
             "jobs",
-            namespace=namespace,
+            namespace=operation.namespace,
             cause="Jobs of an accepted batch could not be added, so they do not run",
             remedy="Run `tocsin doctor`, and free some disk space. They are then added.",
         )
-        for namespace in await store.list_unfinished_batches()
+        for operation in await store.list_operations()
+        if operation.kind is OperationKind.JOB_BATCH
     ]
 
 

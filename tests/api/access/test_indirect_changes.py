@@ -287,9 +287,7 @@ async def test_a_purge_is_audited_for_each_job_that_loses_runs(chains):
     assert await chains.audited("job.purge") == {"load": "pool db"}
 
 
-@pytest.mark.parametrize("batch", [1, 500])
-async def test_the_pause_of_a_pool_is_audited_for_each_of_its_jobs(chains, monkeypatch, batch):
-    monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", batch)
+async def test_the_pause_of_a_pool_is_audited_for_each_of_its_jobs(chains):
     limited = await chains.server.of(role="operator", tags=["etl"])
     operator = await chains.server.of(role="operator")
     for action in ("pause", "resume"):
@@ -301,8 +299,7 @@ async def test_the_pause_of_a_pool_is_audited_for_each_of_its_jobs(chains, monke
         assert found == [("hidden-grandchild", "pool db"), ("load", "pool db")]
 
 
-async def test_a_change_of_a_pool_is_audited_for_each_of_its_jobs(chains, monkeypatch):
-    monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", 1)
+async def test_a_change_of_a_pool_is_audited_for_each_of_its_jobs(chains):
     await chains.put("pools/db", {"concurrency": 5, "description": "new"})
     assert await chains.audited("job.limit") == {}
     await chains.put("pools/db", {"concurrency": 1})
@@ -385,6 +382,6 @@ async def test_the_followers_in_an_unfinished_batch_are_reviewed(
         stage_each_job(patch)
         patch.setattr("tocsin.store.sql.large_writes.insert_next_section", fail)
         await chains.api.ask("POST", f"{JOBS}:batch", json={"jobs": children}, status=201)
-    assert await chains.api.store.list_unfinished_batches()
+    assert await chains.api.store.list_operations()
     editor = await chains.server.of(role="editor", tags=["etl"])
     assert "none of the tags" in await refusal(editor.request(method, f"{API}/{path}", json=body))

@@ -7,6 +7,7 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS, serving
 from tests.support import build
+from tests.support.operations import take_steps
 from tests.support.stores import STORES, InMemory, make_store
 
 MONITORS = "/api/v1/monitors"
@@ -51,7 +52,7 @@ class Site:
             api.clock.now = instant(time) if isinstance(time, str) else time
         await api.store.record_availability(api.clock.now, gap=2**50)
         for delay in (0, 0, 1):  # What a transaction leaves over is due a moment later.
-            await api.store.check_dependencies(now=api.clock.now + delay)
+            await take_steps(api.store, api.clock.now + delay)
             for claim in await api.claim(at=api.clock.now + delay):
                 names.append(claim.job.name)
                 self.running[claim.job.name].append(claim)

@@ -4,7 +4,8 @@ import pytest
 
 from tests.api.harness import JOB, JOBS
 from tests.conformance.rows import sql
-from tocsin.store.sql.dependencies import cycles, edited_parents, starts, wakeups
+from tests.support.operations import take_steps
+from tocsin.store.sql.dependencies import edited_parents, starts, wakeups
 from tocsin.store.sql.dependencies import store as dependencies
 
 EARLIER = {"cron": "30 0 * * *"}
@@ -13,16 +14,14 @@ ON_SQLITE = pytest.mark.parametrize("site", ["sqlite"], indirect=True)
 
 @pytest.fixture(autouse=True)
 def small_limits(monkeypatch):
-    for name in ("WAITS", "BACKLOG", "EDITS", "STALE"):
+    for name in ("WAITS", "EDITS"):
         monkeypatch.setattr(dependencies, f"{name}_PER_TRANSACTION", 2)
-    monkeypatch.setattr(edited_parents, "LINKS_PER_TRANSACTION", 2)
+    monkeypatch.setattr(edited_parents, "LINKS_PER_STEP", 2)
     monkeypatch.setattr(wakeups, "WOKEN_PER_TRANSACTION", 3)
-    monkeypatch.setattr(wakeups, "WOKEN_PER_READ", 6)
-    monkeypatch.setattr(wakeups, "WOKEN_PER_PARENT", 1)
+    monkeypatch.setattr(wakeups, "WOKEN_PER_STEP", 6)
+    monkeypatch.setattr(starts, "WAITS_PER_TRANSACTION", 2)
     monkeypatch.setattr(starts, "CHILDREN_PER_PAGE", 2)
     monkeypatch.setattr(starts, "STARTED_AT_ONCE", 4)
-    monkeypatch.setattr(cycles, "MAX_SEARCH_COST", 30)
-    monkeypatch.setattr(cycles, "JOBS_PER_STATEMENT", 2)
 
 
 async def create_family(site, count, cron="0 1 * * *", **fields):
@@ -38,20 +37,15 @@ async def create_family(site, count, cron="0 1 * * *", **fields):
 async def check_all(store, now):
     """Check as a node does: only while its poll finds work, and again a moment later."""
     for at in (now, now + 1, now + 2):
-        if ((await store.pending_work(at, key="")).dependencies_at or at + 1) <= at:
-            while await store.check_dependencies(now=at):
+        pending = await store.pending_work(at, key="")
+        if pending.operations or (pending.dependencies_at or at + 1) <= at:
+            while await take_steps(store, at):
                 pass
-    assert await count_marks(store) == 0
+    assert await count_operations(store) == 0
 
 
-async def count_marks(store):
-    return (
-        await sql(
-            store,
-            "SELECT count(*) FROM facts WHERE name > 'dependency_work/'"
-            " AND name < 'dependency_work0'",
-        )
-    )[0][0]
+async def count_operations(store):
+    return (await sql(store, "SELECT count(*) FROM unfinished_operations"))[0][0]
 
 
 async def start_all(site):

@@ -7,13 +7,14 @@ import pytest
 from tests.api.dependencies.driver import instant, site
 from tests.api.dependencies.families import (
     ON_SQLITE,
-    count_marks,
+    count_operations,
     create_family,
     small_limits,
     start_all,
 )
 from tests.api.harness import JOBS
 from tests.support import build
+from tests.support.operations import take_steps
 
 __all__ = ["site", "small_limits"]
 
@@ -40,14 +41,14 @@ async def test_each_child_gets_one_run_for_each_success_in_order(site):
     api, store = site.api, site.api.store
     names = await create_family(site, 7, None)
     periods = await succeed(site, 2)
-    await store.check_dependencies(now=api.clock.now)
+    await take_steps(store, api.clock.now)
     api.clock.now += 10
     await api.ask("POST", f"{JOBS}/load/trigger", status=202, json={"fire_time": PAST})
     await site.go()
     await site.end("load")
-    while await count_marks(store):  # As two nodes do.
+    while await count_operations(store):  # As two nodes do.
         api.clock.now += 1
-        await asyncio.gather(*(store.check_dependencies(now=api.clock.now) for _ in range(2)))
+        await asyncio.gather(*(take_steps(store, api.clock.now) for _ in range(2)))
     await start_all(site)
     for name in names:
         runs = sorted((claim.execution for claim in site.running[name]), key=lambda run: run.due)
@@ -64,7 +65,7 @@ async def test_a_small_family_starts_with_the_success_unless_an_earlier_one_is_u
     await start_all(site)
     assert [time for name, time in site.started if name == names[0]] == first + second
     await succeed(site)
-    assert (len(await site.api.claim()), await count_marks(site.api.store)) == (2, 0)
+    assert (len(await site.api.claim()), await count_operations(site.api.store)) == (2, 0)
 
 
 async def test_children_that_change_before_a_success_reaches_them(site):
@@ -86,7 +87,7 @@ async def test_a_change_between_pages_costs_no_child_its_run(site, change):
     api = site.api
     names = await create_family(site, 7, None)
     periods = await succeed(site, 2)
-    await api.store.check_dependencies(now=api.clock.now)
+    await take_steps(api.store, api.clock.now)
     if change == "pause parent":
         await api.ask("POST", f"{JOBS}/load/pause")
     elif change == "rename parent":
@@ -98,11 +99,11 @@ async def test_a_change_between_pages_costs_no_child_its_run(site, change):
     assert sorted(site.started) == [(name, time) for name in names for time in periods]
 
 
-async def test_the_mark_of_a_deleted_family_is_removed(site):
+async def test_the_operation_of_a_deleted_family_is_removed(site):
     api = site.api
     names = await create_family(site, 5, None)
     await succeed(site, 2)
-    await api.store.check_dependencies(now=api.clock.now)
+    await take_steps(api.store, api.clock.now)
     for name in (*names, "load"):
         await api.ask("DELETE", f"{JOBS}/{name}", status=204)
     assert await start_all(site) == []
@@ -130,7 +131,7 @@ async def test_a_period_whose_run_is_not_created_yet_is_in_progress(site, body):
     first, *_, last = await create_family(site, 6, None)
     await site.patch(first, after=["load", last])
     await succeed(site, **body)
-    await api.store.check_dependencies(now=api.clock.now)
+    await take_steps(api.store, api.clock.now)
     assert await list_periods(site, last) == [("in_progress", "expected")]
     assert await list_periods(site, first) == [("in_progress", "waiting")]
     grid = await api.get(f"{JOBS}/load/periods:grid")
@@ -158,9 +159,9 @@ async def test_a_report_starts_and_audits_each_descendant_once(site):
 
 
 @ON_SQLITE
-async def test_many_small_families_in_one_transaction_leave_marks_too(site):
+async def test_many_small_families_in_one_transaction_leave_operations_too(site):
     api = site.api
     await create_family(site, 2, None)
     await succeed(site, 5)
-    assert await count_marks(api.store) == 3
+    assert await count_operations(api.store) == 3
     assert len(await start_all(site)) == 10

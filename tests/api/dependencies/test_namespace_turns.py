@@ -12,6 +12,7 @@ from tests.api.dependencies.families import (
 from tests.api.harness import JOB, JOBS
 from tests.conformance.rows import sql
 from tests.support import build
+from tests.support.operations import take_steps
 
 __all__ = ["site", "small_limits"]
 
@@ -38,7 +39,7 @@ async def count_before_the_other(site, condition):
     """Check until the small family's runs meet a condition; count the large one's that do."""
     while await count_runs(site, "other", condition) < 3:
         site.api.clock.now += 1
-        assert await site.api.store.check_dependencies(now=site.api.clock.now)
+        assert await take_steps(site.api.store, site.api.clock.now)
     return await count_runs(site, "default", condition)
 
 
@@ -55,7 +56,7 @@ async def test_children_start_in_turn(site, cron, together):
     for claims in [(large, small)] if together else [(large,), (small,)]:
         await api.record(*(build.succeed(claim, api.clock.now) for claim in claims))
         api.clock.now += 1
-        await api.store.check_dependencies(now=api.clock.now)
+        await take_steps(api.store, api.clock.now)
     assert await count_before_the_other(site, "available_at IS NOT NULL") < MANY // 2
 
 
@@ -81,6 +82,6 @@ async def test_children_follow_an_edit_while_another_parent_is_edited_again_and_
     for minute in range(10):
         api.clock.now += 100
         await site.patch("load", schedule={"cron": f"{minute} 0 * * *"})
-        await api.store.check_dependencies(now=api.clock.now)
+        await take_steps(api.store, api.clock.now)
     jobs = (await api.ask("GET", JOBS, **OTHER)).json()["items"]
     assert [job["after"] for job in jobs if job["name"] != "renamed"] == [["renamed"]] * 3

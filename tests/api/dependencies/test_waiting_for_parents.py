@@ -226,7 +226,6 @@ async def test_a_waiting_run_keeps_its_period_when_the_parent_is_rescheduled(sit
 @pytest.mark.parametrize("at_once", [100, 1])
 async def test_children_follow_a_new_name_and_schedule(site, monkeypatch, at_once):
     monkeypatch.setattr(dependencies, "EDITS_PER_TRANSACTION", at_once)
-    monkeypatch.setattr(dependencies, "STALE_PER_TRANSACTION", at_once)
     await diamond(site)
     await site.patch("a", name="load", schedule={"cron": "0 3 * * *"})
     while at_once == 1 and await site.api.store.check_dependencies(now=site.api.clock.now):

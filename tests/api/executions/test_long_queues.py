@@ -4,9 +4,7 @@ import pytest
 
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support.build import SECOND
-from tocsin.cluster.bus import Bus
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.engine.maintenance.stalled_changes import ChangeResumer
 from tocsin.store.sql.executions import job_changes
 
 PAUSE = f"{JOBS}/report/pause"
@@ -47,13 +45,3 @@ async def test_repeating_an_interrupted_request_finishes_it(api):
     await pause_and_lose_the_database(api)
     await api.ask("POST", PAUSE)
     assert await count_cancelled(api) == 7
-
-
-async def test_the_engine_finishes_an_interrupted_request(api):
-    await pause_and_lose_the_database(api)
-    resumer = ChangeResumer(store=api.store, now=lambda: api.clock.now, bus=Bus())
-    for expected in (2, 7):  # At first, its node may still be at work.
-        assert resumer.has_work(await api.store.pending_work(0, key=""), 0)
-        await resumer.step(api.clock.now)
-        assert await count_cancelled(api) == expected
-    assert not resumer.has_work(await api.store.pending_work(0, key=""), 0)

@@ -20,7 +20,6 @@ async def family(api, monkeypatch):
     """A root with large children. The limits are as much smaller than real as the definitions."""
     monkeypatch.setattr("tocsin.store.sql.dependencies.followers.BYTES_PER_READ", 15_000)
     monkeypatch.setattr("tocsin.store.sql.dependencies.store.MAX_FOLLOW_COST", 15_000)
-    monkeypatch.setattr("tocsin.services.common.indirect_audit.AUDIT_BATCH", 3)
     await api.ask("PUT", f"{API}/calendars/office", status=201, json={})
     await api.ask("PUT", f"{API}/pools/db", status=201, json={"concurrency": 1})
     await api.create(name="root", schedule=HOURLY)

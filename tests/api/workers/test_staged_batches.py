@@ -10,6 +10,7 @@ from tests.api.harness import JOBS, serving
 from tests.api.resources.plans import API, job
 from tests.conformance.rows import sql
 from tests.support.drive import jobs
+from tests.support.operations import finish_operations
 from tests.support.process import WAIT_TIMEOUT
 from tests.support.staged_batches import (
     ACCEPTED_AFTERWARDS,
@@ -25,7 +26,6 @@ from tests.support.staged_batches import (
 from tests.support.stores import STORES, make_store
 from tocsin.domain.errors import StoreFull
 from tocsin.domain.instant import HOUR
-from tocsin.engine.maintenance.stalled_batches import BatchResumer
 from tocsin.store.sqlite import SqliteStore
 
 ON_SQLITE = pytest.mark.parametrize("api", ["sqlite"], indirect=True)
@@ -96,7 +96,7 @@ async def test_a_crash_after_any_transaction_leaves_all_jobs_or_none(api, tmp_pa
             await sql(restarted, f"SELECT * FROM {of}") for of in ("timers", "job_parents")
         ]
         assert (len(timers), len(links)) == [(1, 0), (5, 3)][outcomes[-1]]
-        await restarted.finish_large_writes(api.clock.now + 2 * HOUR)
+        await restarted.delete_abandoned_batches(api.clock.now + 2 * HOUR)
         assert await count_parts(restarted) == 0
         await restarted.close()
     assert outcomes == sorted(outcomes)
@@ -134,13 +134,9 @@ async def test_a_conflict_after_the_commit_finds_the_whole_batch(api, monkeypatc
 async def test_an_unfinished_batch_delays_no_other_namespace_and_is_finished(api, monkeypatch):
     await leave_unfinished(api, monkeypatch)
     await api.ask("POST", JOBS, json=job("a"), headers={"Tocsin-Namespace": "other"}, status=201)
-    await api.store.finish_large_writes(api.clock.now + 2 * HOUR)
-    resumer = BatchResumer(store=api.store)
-    for expected in (["old"], ALL):  # At first, its node may still be at work.
-        assert resumer.has_work(await api.store.pending_work(0, key=""), 0)
-        await resumer.step(api.clock.now)
-        assert await names(api.store) == expected
-    assert not resumer.has_work(await api.store.pending_work(0, key=""), 0)
+    await api.store.delete_abandoned_batches(api.clock.now + 2 * HOUR)
+    await finish_operations(api.store, api.clock.now)
+    assert await names(api.store) == ALL
 
 
 async def test_a_job_that_waits_for_a_batch_does_not_hold_up_another_namespace(api, monkeypatch):
@@ -182,7 +178,7 @@ async def test_a_batch_whose_parts_were_taken_for_abandoned_is_refused(api, monk
     async def purge():
         if not purged and await count_parts(api.store):
             purged.append(True)
-            await api.store.finish_large_writes(api.clock.now + 2 * HOUR)
+            await api.store.delete_abandoned_batches(api.clock.now + 2 * HOUR)
 
     after_each_write(api.store, monkeypatch, purge)
     await api.ask("POST", BATCH, json={"jobs": NEW}, status=409)
@@ -201,36 +197,6 @@ async def test_a_batch_beyond_a_limit_is_refused(api):
     api.clock.now += 5_000
     await api.ask("POST", BATCH, json={"jobs": NEW}, status=507)
     assert (await names(api.store), await count_parts(api.store)) == (["old"], 0)
-
-
-LEFT_OUT = {
-    "a taken name": ["parent"],
-    "a name taken by a rename": ["child", "parent"],
-    "a deleted parent": ["child"],
-    "a deleted monitor": ["child"],
-    "a renamed monitor": ["child"],
-    "an edited calendar": [],
-    "a deleted calendar": ["daily"],
-}
-
-
-@pytest.mark.parametrize("case", CONFLICTING)
-async def test_a_conflict_by_an_older_node_leaves_out_only_its_jobs(api, monkeypatch, case):
-    method, url, body, _ = CONFLICTING[case]
-    await leave_unfinished(api, monkeypatch)
-    with monkeypatch.context() as patch:  # An older node does not know the mark.
-        for module in ("jobs.batch_lock", "large_writes"):
-            patch.setattr(f"tocsin.store.sql.{module}.find_unfinished_batch", lambda *_: None)
-        assert (await api.client.request(method, url, json=body)).is_success
-    await api.create(name="later")
-    entries = (await api.get(f"{API}/audit"))["items"]
-    notes = [entry for entry in entries if "batch" in (entry["after"] or {}).get("note", "")]
-    assert sorted(entry["subject"]["name"] for entry in notes) == LEFT_OUT[case]
-    stored = await names(api.store)
-    assert set(ALL) - {"old", *LEFT_OUT[case]} <= set(stored)
-    usage = await api.store.storage_usage()
-    ((size,),) = await sql(api.store, "SELECT sum(size) FROM jobs WHERE status != 'deleted'")
-    assert (usage.jobs, usage.bytes, await count_parts(api.store)) == (len(stored), size, 0)
 
 
 async def test_a_repeated_request_gets_the_jobs_of_an_unfinished_batch(api, monkeypatch):

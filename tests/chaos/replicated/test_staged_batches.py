@@ -19,7 +19,7 @@ SIZE = 8_000
 JOB = {"schedule": {"cron": "0 0 1 1 *"}, "target": {"log": "x"}}
 _PROGRESS = """SELECT
     (SELECT count(*) FROM jobs WHERE namespace = ?1),
-    (SELECT count(*) FROM documents WHERE kind = 'text_part' AND namespace LIKE ?1 || '/%')"""
+    (SELECT count(*) FROM job_batch_sections WHERE batch LIKE ?1 || '/%')"""
 
 
 def send(node, namespace):

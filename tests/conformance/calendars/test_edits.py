@@ -7,6 +7,7 @@ from zoneinfo import ZoneInfo
 import pytest
 
 from tests.api.harness import JOBS, serving
+from tests.support.operations import finish_operations
 from tests.support.scale import sampled
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.deadlines import check_deadlines
@@ -226,7 +227,7 @@ async def close_interrupted(api, monkeypatch, *days, at=None):
 
     with monkeypatch.context() as patch:
         patch.setattr("tocsin.store.sql.calendars.outdated_users.MAX_WRITE_COST", 1)
-        patch.setattr(type(api.store), "_finish_calendar", fail)
+        patch.setattr(type(api.store), "_continue_calendar_edit", fail)
         await close(api, *days, at=at)
 
 
@@ -238,7 +239,7 @@ async def test_a_run_on_a_reopened_day_is_not_lost_if_the_edit_is_finished_after
     await api.create(name="pay", schedule=PAYDAY)
     await close_interrupted(api, monkeypatch, at="02-25 06:00")
     api.clock.now = instant("02-25 08:00")
-    await api.store.finish_large_writes(api.clock.now)
+    await finish_operations(api.store, api.clock.now)
     assert await run(api, "02-25 08:00") == ["02-25 07:00"]
     assert await next_run(api) == "03-25 07:00"
 
@@ -250,7 +251,7 @@ async def test_a_run_on_its_old_day_is_not_repeated_if_the_edit_is_finished_afte
     await api.create(name="pay", schedule=PAYDAY | {"when_closed": "next"})
     await close_interrupted(api, monkeypatch, "02-22", "02-25")
     assert await run(api, "02-25 07:00") == ["02-25 07:00"]
-    await api.store.finish_large_writes(instant("02-25 08:00"))
+    await finish_operations(api.store, instant("02-25 08:00"))
     assert await run(api, "02-26 07:00") == []
 
 
@@ -261,7 +262,7 @@ async def test_a_child_that_has_the_new_days_before_its_parent_blocks_nothing(ap
     await close_interrupted(api, monkeypatch, "02-25")
     await api.ask("POST", f"{JOBS}/child/pause")
     await api.store.check_dependencies(now=api.clock.now)
-    await api.store.finish_large_writes(api.clock.now)
+    await finish_operations(api.store, api.clock.now)
     await api.store.check_dependencies(now=api.clock.now)
     assert (await api.store.pending_work(api.clock.now, key="")).dependencies_at is None
 
@@ -273,7 +274,8 @@ async def test_children_that_cannot_follow_yet_are_not_retried_ahead_of_others(a
                 return
         pytest.fail("it keeps reporting more work")
 
-    names = [f"child-{number}" for number in range(dependencies.STALE_PER_TRANSACTION)]
+    monkeypatch.setattr(dependencies, "EDITS_PER_TRANSACTION", 2)
+    names = ["child-0", "child-1"]
     await api.create(name="pay", schedule=PAYDAY)
     await api.create(name="other")
     await api.create(name="follower", schedule=None, after=["other"])
@@ -293,13 +295,13 @@ async def test_children_that_cannot_follow_yet_are_not_retried_ahead_of_others(a
     await check_all()
     assert (await api.get(f"{JOBS}/follower"))["after"] == ["renamed"]
     assert (await api.store.pending_work(api.clock.now, key="")).dependencies_at is not None
-    await api.store.finish_large_writes(api.clock.now)
+    await finish_operations(api.store, api.clock.now)
     await check_all()
     assert (await api.store.pending_work(api.clock.now, key="")).dependencies_at is None
 
 
 @pytest.mark.parametrize("gains_user", [False, True])
-async def test_a_deletion_searches_outside_its_transaction_and_misses_no_new_user(
+async def test_a_deletion_misses_no_user_that_is_created_after_its_first_search(
     api, monkeypatch, gains_user
 ):
     read, search, searches = api.store._db.read, edits.require_unused_calendar, []
@@ -339,7 +341,7 @@ async def test_an_edit_reaches_many_users_in_turn_and_the_next_run_first(
     assert await next_run(api) == "03-25 07:00"
     if interrupted:
         assert local((await api.get(f"{JOBS}/late"))["next_fire_at"]) == "02-26 07:00"
-        await api.store.finish_large_writes(api.clock.now)
+        await finish_operations(api.store, api.clock.now)
     assert await run(api, "02-26 07:00") == []
     for name in ("late", "child"):
         assert local((await api.get(f"{JOBS}/{name}"))["next_fire_at"]) == "03-26 07:00"

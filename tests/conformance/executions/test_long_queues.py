@@ -42,7 +42,7 @@ async def finish(store, target):
     counts = []
     while (ended := await store.continue_change(target.id, now=NOW)) is not None:
         counts.append(len(ended))
-    assert not await store.list_unfinished_changes()
+    assert not await store.list_operations()
     return counts
 
 
@@ -54,7 +54,7 @@ async def test_a_pause_cancels_the_oldest_runs_at_once_and_the_others_in_steps(s
     target, runs = await queue_up(store, 8)
     await pause(store, target)
     assert await reasons(store, runs) == [Reason.PAUSED] * 3 + [None] * 5
-    assert list(await store.list_unfinished_changes()) == [target.id]
+    assert [operation.subject for operation in await store.list_operations()] == [target.id]
     assert await finish(store, target) == [3, 2]
     assert await reasons(store, runs) == [Reason.PAUSED] * 8
     assert (await store.stats(since=0, now=NOW)).totals.cancelled == 8
@@ -98,7 +98,7 @@ async def test_a_damaged_run_does_not_stop_a_change(store, position):
 async def test_a_damaged_revision_does_not_hold_its_job(store):
     target, _ = await queue_up(store, 8)
     await change(store, target, overlap=Overlap.QUEUE)
-    await sql(store, f"UPDATE facts SET value = '[' WHERE name = 'revision/{target.id}'")
+    await sql(store, "UPDATE unfinished_operations SET state = '['")
     await finish(store, target)
     assert await claim_all(store)
 
@@ -159,8 +159,8 @@ async def test_a_transaction_that_changes_several_jobs_has_one_limit(store):
     deletions = [plan_delete(view, now=NOW) for view in views]
     ended = await store.delete_runner("default", "host", deletions=deletions)
     assert sum(map(len, ended.values())) == 2 + 1 + 1
-    for job_id in await store.list_unfinished_changes():
-        await store.continue_change(job_id, now=NOW)
+    for operation in await store.list_operations():
+        await store.continue_operation(operation, now=NOW)
     for _, runs in queues:
         assert await reasons(store, runs) == [Reason.DELETED] * 2
 

@@ -212,7 +212,7 @@ async def test_a_repeat_has_the_window_of_its_time_after_a_new_schedule(store):
 
 
 async def test_a_job_keeps_its_latest_schedules_until_it_is_purged(store, monkeypatch):
-    monkeypatch.setattr(past_schedules, "MAX_SIZE", 400)
+    monkeypatch.setattr(past_schedules, "MAX_SCHEDULES", 4)
     pay = await add_hourly(store)
     for number in range(1, 11):
         pay = await _reschedule(store, pay, every(number * MINUTE), NOW + number)

@@ -176,8 +176,9 @@ def test_a_node_with_a_rule_for_any_repository_starts_and_opens_an_incident():
 
 def test_a_batch_that_cannot_be_finished_opens_an_incident():
     async def story(site):
-        refuse(site, "marks", "DELETE ON facts WHEN OLD.name LIKE 'staged_batch/%'")
-        site.execute("INSERT INTO facts (name, value) VALUES ('staged_batch/default', 'default/0')")
+        refuse(site, "marks", "DELETE ON unfinished_operations")
+        row = "'job_batch', 'default', 'default', 'default/0', ''"
+        site.execute(f"INSERT INTO unfinished_operations VALUES ({row})")
         await sleep(2 * MINUTE)
         assert (await kinds(site), site.events()) == (["batch_unfinished"], ["opened"])
         site.execute("DROP TRIGGER marks")

@@ -28,7 +28,6 @@ from tocsin.domain.periods.series import pack_times
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.backfills.schemas import BackfillIn, RepairIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import accepts_params
@@ -147,7 +146,7 @@ class BackfillService(AuditedService[_Store]):
         followers = [selection.job for selection in selections[1:]]
         audit = [entry, *IndirectChanges.of(self).review_action(entry.action, followers, job)]
         indirect = await self._review(job, selections if backfill.for_children else ())
-        stored = await self._add([backfill, *downstream], selections, keyed, audit, indirect)
+        stored = await self._add([backfill, *downstream], selections, keyed, [*audit, *indirect])
         return RequestedBackfill(
             view=await self._add_children(stored[0]),
             replayed=stored[0].id != backfill.id,
@@ -183,7 +182,7 @@ class BackfillService(AuditedService[_Store]):
             for step, backfill in zip(plan.steps, backfills, strict=True)
         ]
         indirect = await self._review(job, plan.steps)
-        stored = await self._add(backfills, plan.steps, keyed, entries, indirect)
+        stored = await self._add(backfills, plan.steps, keyed, [*entries, *indirect])
         if stored[0].id != backfills[0].id:
             return await self._replay_repair(stored, plan)
         return RequestedRepair(
@@ -222,7 +221,7 @@ class BackfillService(AuditedService[_Store]):
             await self._store.get_backfills(keyed.created_ids(stored)) if keyed and stored else []
         )
 
-    async def _review(self, origin: Job, selections: Sequence[Selection]) -> IndirectAudit:
+    async def _review(self, origin: Job, selections: Sequence[Selection]) -> list[AuditEntry]:
         """Review the other jobs that the selected periods can start."""
         requested = [
             Runs(selection.job, min(times), max(times))
@@ -237,17 +236,15 @@ class BackfillService(AuditedService[_Store]):
         selections: Sequence[Selection],
         keyed: IdempotencyKey | None,
         audit: Sequence[AuditEntry],
-        indirect: IndirectAudit,
     ) -> Sequence[Backfill]:
         """Store backfills; return them, or those of a concurrent request with the same key."""
         first, *others = backfills
         ids: Json = [backfill.id for backfill in backfills]
         request = None if keyed is None else keyed.to_record(ids, first.created_at)
         stored = await self._store.add_backfill(
-            first, downstream=others, request=request, audit=[*audit, *indirect.first]
+            first, downstream=others, request=request, audit=audit
         )
         if stored.id == first.id:
-            await indirect.save_rest(self._store)
             return backfills
         if earlier := await self._find_earlier(keyed):
             return earlier

@@ -8,6 +8,7 @@ from typing import Any, Protocol, Self, TypeVar
 
 from typing_extensions import override
 
+from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.calendars.binding import outlasts_dates
 from tocsin.domain.calendars.imports import ImportedDates
 from tocsin.domain.calendars.model import (
@@ -30,7 +31,6 @@ from tocsin.services.calendars.definitions import read_calendar_and_import
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.if_match import VersionCondition
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.nesting import MAX_DEPTH, require_depth
 from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
@@ -94,9 +94,9 @@ class CalendarService(DocumentService[_Store]):
         return DocumentContent(data=await self.run_stage(partial(calendar_to_json, calendar)))
 
     @override
-    async def _review_users(self, before: Document, after: Document) -> IndirectAudit:
+    async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:
         if before.data["open_days"] == after.data["open_days"]:
-            return IndirectAudit()
+            return []
         days = (await self.run_stage(partial(_decode, after))).open_days
         return await IndirectChanges.of(self).review_days(after.name, days, self._limits)
 

@@ -14,7 +14,6 @@ from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.common.if_match import MAX_ATTEMPTS, VersionCondition, require_version
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import require_name, require_object
@@ -162,25 +161,22 @@ class DocumentService(AuditedService[StoreT_co], ABC):
                 await self._after_save()
                 return before, False
             action = "create" if before is None else "update"
-            indirect = (
-                IndirectAudit() if before is None else await self._review_users(before, after)
-            )
-            audit = [await self._audit_entry(action, before, after), *indirect.first]
+            indirect = () if before is None else await self._review_users(before, after)
+            audit = [await self._audit_entry(action, before, after), *indirect]
             stored = await self._store.put_document(
                 after, if_version=None if before is None else before.version, audit=audit
             )
             if stored:
                 await self._after_save()
-                await indirect.save_rest(self._store)
                 return after, before is None
         raise Conflict(f"{name!r} is being edited concurrently; try again")
 
     async def _count(self) -> int:
         return len(await self._store.index_documents(self._scope.namespace, self.kind))
 
-    async def _review_users(self, before: Document, after: Document) -> IndirectAudit:  # noqa: ARG002
+    async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:  # noqa: ARG002
         """Check what an update changes in other resources, and return their audit entries."""
-        return IndirectAudit()
+        return []
 
     async def _after_save(self) -> None:
         """Do nothing by default. Subclasses override this to act after each save request."""

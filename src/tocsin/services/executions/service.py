@@ -42,7 +42,6 @@ from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.ids import looks_like_uuid, parse_id_or_name
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import describe_trigger, manual_execution, retry_context
@@ -377,10 +376,10 @@ class ExecutionService(AuditedService[_Store]):
     ) -> RequestedExecution:
         request = None if keyed is None else keyed.to_record([execution.id], now)
         admit = partial(_admit, execution)
-        indirect = IndirectAudit()
+        indirect = list[AuditEntry]()
         if not is_alone:
             indirect = await IndirectChanges.of(self).review_run(job, execution)
-        audit = [entry, *indirect.first]
+        audit = [entry, *indirect]
         try:
             added = await self._store.add_execution(
                 execution, admit=admit, now=now, period=period, request=request, audit=audit
@@ -402,7 +401,6 @@ class ExecutionService(AuditedService[_Store]):
         if stored.id != execution.id:
             return RequestedExecution(execution=stored, replayed=True)
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
-        await indirect.save_rest(self._store)
         return RequestedExecution(execution=stored)
 
     async def get_job(self, ref: str) -> JobView:

@@ -88,8 +88,7 @@ class HookService(AuditedService[_Store]):
         indirect = await IndirectChanges.of(self).review_trigger_source(entry.action, job)
         token = new_token()
         hook = Hook(job_id=job.id, token_hash=hash_text(token), created_at=now)
-        await self._store.put_hook(hook, audit=[entry, *indirect.first])
-        await indirect.save_rest(self._store)
+        await self._store.put_hook(hook, audit=[entry, *indirect])
         return hook, token
 
     async def delete(self, ref: str) -> None:
@@ -129,7 +128,7 @@ class HookService(AuditedService[_Store]):
             run = replace(due, id=execution_id(job.id, fire_time, salt), fire_time=fire_time)
             entry = caller._audit_entry("job.trigger", job, describe_trigger(run))
             # Each delivery needs an id, because a commit that seems to fail may have succeeded.
-            return run, _remember(delivery.id or salt, run), [entry, *indirect.first]
+            return run, _remember(delivery.id or salt, run), [entry, *indirect]
 
         run, request, audit = build(now)
         add = partial(
@@ -147,7 +146,6 @@ class HookService(AuditedService[_Store]):
             return Receipt(execution_id=str(added.result), execution=earlier, repeated=True)
         stored, replaced = added
         self._bus.publish(ExecutionsChanged(executions=[*replaced, stored]))
-        await indirect.save_rest(self._store)
         return Receipt(execution_id=stored.id, execution=stored)
 
     async def report_refusal(self, job: Job, reason: RefusalReason, detail: str) -> None:

@@ -25,7 +25,6 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.followers import FollowerWalk, stream_jobs
@@ -97,38 +96,38 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             entries.append(self._entry(action, _subject(job), _name(origin)))
         return entries
 
-    async def review_run(self, job: Job, run: Execution) -> IndirectAudit:
+    async def review_run(self, job: Job, run: Execution) -> list[AuditEntry]:
         """Review a requested run, whose success starts followers and releases waiting runs."""
         if not (run.counts_for_children or job.spec.schedule.is_on_demand):
-            return IndirectAudit()
+            return []
         return await self.review_runs([Runs(job, run.logical_time, run.logical_time)], job)
 
-    async def review_runs(self, requested: Iterable[Runs], origin: Job) -> IndirectAudit:
+    async def review_runs(self, requested: Iterable[Runs], origin: Job) -> list[AuditEntry]:
         """Like ``review_run``, for ranges of periods. Their own jobs are left to the caller."""
         return await self._review_starts(StartedJobs(self._store).after_runs(requested), origin)
 
-    async def review_miss(self, monitor: Monitor) -> IndirectAudit:
+    async def review_miss(self, monitor: Monitor) -> list[AuditEntry]:
         """Review the end of a pause or a run that keeps a monitor's standbys waiting."""
         return await self._review_starts(StartedJobs(self._store).after_miss(monitor), monitor)
 
     async def _review_starts(
         self, jobs: AsyncIterator[Job], origin: Job | Monitor
-    ) -> IndirectAudit:
-        audit = IndirectAudit()
+    ) -> list[AuditEntry]:
+        audit = list[AuditEntry]()
         async for job in jobs:
-            audit.add(*self.review_action("job.trigger", [job], origin))
+            audit.append(*self.review_action("job.trigger", [job], origin))
         return audit
 
-    async def review_trigger_source(self, action: str, job: Job) -> IndirectAudit:
+    async def review_trigger_source(self, action: str, job: Job) -> list[AuditEntry]:
         """Review a new trigger URL or first parent, which will also start a job's followers."""
-        audit = IndirectAudit()
+        audit = list[AuditEntry]()
         if job.spec.schedule.is_on_demand:
             walk = FollowerWalk(self._store, job, None)
             async for follower, _ in walk:
                 # Paused ones too, because nothing reviews the source when they resume.
                 if follower.inherits:
                     require_reach(self._scope, follower.job, edit=True)
-                    audit.add(self._entry(action, _subject(follower.job), _name(job)))
+                    audit.append(self._entry(action, _subject(follower.job), _name(job)))
                     walk.descend(follower, None)
         return audit
 
@@ -144,9 +143,9 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
 
     async def review_edit(
         self, before: Job | Monitor, after: Job | Monitor, limits: LimitCache
-    ) -> IndirectAudit:
+    ) -> list[AuditEntry]:
         """Review the edit of a parent, whose children take over its name and schedule."""
-        audit, checked = IndirectAudit(), set[Schedule]()
+        audit, checked = list[AuditEntry](), set[Schedule]()
         if isinstance(before, Job) and isinstance(after, Job) and gains_trigger(before, after):
             audit = await self.review_trigger_source("job.link", after)
         if not affects_children(before, after):
@@ -158,7 +157,7 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             if new == old.spec:
                 # Whether or not a run waits now, because the edit also applies to later ones.
                 if starts_standbys and new.after[follower.position].standby:
-                    audit.add(*self.review_action("job.update", [old], after))
+                    audit.append(*self.review_action("job.update", [old], after))
                 continue
             require_reach(self._scope, old, edit=True)
             if (schedule := new.schedule) != old.spec.schedule and schedule not in checked:
@@ -167,15 +166,17 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                     (problem,) = problems
                     raise self._limit_error(problem.field, old, problem.message)
             diff = masked_diff(spec_to_json(old.spec), spec_to_json(new))
-            audit.add(self._entry("job.update", _subject(old), _name(after), *diff))
+            audit.append(self._entry("job.update", _subject(old), _name(after), *diff))
             walk.descend(follower, PassedOn(old.name, schedule))
         return audit
 
-    async def review_days(self, calendar: str, days: OpenDays, limits: LimitCache) -> IndirectAudit:
+    async def review_days(
+        self, calendar: str, days: OpenDays, limits: LimitCache
+    ) -> list[AuditEntry]:
         """Review a calendar's new days, which become part of the schedules that name it."""
         namespace, via = self._scope.namespace, f"{DocumentKind.CALENDAR} {calendar}"
         users = await self._store.find_users(namespace, DocumentKind.CALENDAR, calendar)
-        audit, checked = IndirectAudit(), set[Schedule]()
+        audit, checked = list[AuditEntry](), set[Schedule]()
         async for job in self._load_jobs(users):
             require_reach(self._scope, job, edit=True)
             # A draft may have another version of the job.
@@ -186,25 +187,25 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
                 # A job that is older than the limit must not block every edit of its calendar.
                 if problems and (new.shortest_gap() or 0) < (old.shortest_gap() or 0):
                     raise self._limit_error("", job, problems[0].message)
-            audit.add(self._entry("job.update", _subject(job), via))
+            audit.append(self._entry("job.update", _subject(job), via))
         for kind, name, _ in users:
             if kind == MONITOR and (found := await self._store.find_monitor(namespace, name)):
-                audit.add(self._entry("monitor.update", _subject(found.monitor), via))
+                audit.append(self._entry("monitor.update", _subject(found.monitor), via))
             elif kind == DocumentKind.SILENCE:
                 # Not an update, whose entry the timeline reads as the whole silence.
                 subject = AuditSubject(type=str(kind), name=name)
-                audit.add(self._entry("silence.reschedule", subject, via))
+                audit.append(self._entry("silence.reschedule", subject, via))
         return audit
 
     async def review_pool(
         self, pool: str, action: str = "job.limit", *, edit: bool = True
-    ) -> IndirectAudit:
+    ) -> list[AuditEntry]:
         """Review a pool's new limits or state, which govern its jobs and leave them unchanged."""
         users = await self._store.find_users(self._scope.namespace, DocumentKind.POOL, pool)
-        audit = IndirectAudit()
+        audit = list[AuditEntry]()
         async for job in self._load_jobs(users):
             require_reach(self._scope, job, edit=edit)
-            audit.add(self._entry(action, _subject(job), f"{DocumentKind.POOL} {pool}"))
+            audit.append(self._entry(action, _subject(job), f"{DocumentKind.POOL} {pool}"))
         return audit
 
     def _load_jobs(self, users: Sequence[ResourceUser]) -> AsyncIterator[Job]:

@@ -54,8 +54,7 @@ class JobWriter(AuditedService[WriterStore]):
         reviewer = IndirectChanges.of(self)
         indirect = await reviewer.review_edit(view.job, change.job, self._namespace_limits)
         if change.job.status is JobStatus.CANCELLED:
-            for entry in await reviewer.review_end_of_backfill(view.job):
-                indirect.add(entry)
+            indirect += await reviewer.review_end_of_backfill(view.job)
         now = self._now()
         stored: JobChange | None = change
 
@@ -76,12 +75,11 @@ class JobWriter(AuditedService[WriterStore]):
             cancel_waiting=change.cancel_waiting,
             closing=change.closing,
             now=now,
-            audit=[self._audit_entry(view.job, change.job, action), *indirect.first],
+            audit=[self._audit_entry(view.job, change.job, action), *indirect],
         )
         if ended is None or stored is None:
             return None
         self._publish_change(stored, ended)
-        await indirect.save_rest(self._store)
         after = lifecycle.view_after_change(view, stored, ended)
         dropped = find_dropped(ended, now)
         async for ended in self._continue_change(view.job.id):

@@ -13,7 +13,6 @@ from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.services.common.if_match import VersionCondition, require_version
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.masking import masked_diff
 from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.jobs.indirect_changes import IndirectChanges
@@ -52,12 +51,10 @@ class MonitorChanges(MonitorQueries):
         await self._check_new_slug(found, decide)
         guard = await UpgradeGuard.load(self._store)
         reviewed: Monitor | None = None
-        indirect, has_reached_children = IndirectAudit(), False
+        indirect: Sequence[AuditEntry] = ()
         unreviewed: list[tuple[Monitor, Monitor]] = []
 
         def change(before: MonitorWithState) -> MonitorEdit | None:
-            nonlocal has_reached_children
-            has_reached_children = False
             require_version(match, before.monitor.name, before.monitor.version)
             now = self._now()
             decided = decide(before, now)
@@ -71,7 +68,6 @@ class MonitorChanges(MonitorQueries):
             ):
                 unreviewed.append((before.monitor, monitor))  # The review cannot run in here.
                 return None
-            has_reached_children = reaches_children
             diff = masked_diff(
                 audit_fields(before),
                 audit_fields(MonitorWithState(monitor=monitor, state=step.state)),
@@ -81,7 +77,7 @@ class MonitorChanges(MonitorQueries):
                 step=step,
                 audit=[
                     self._audit_entry(action, monitor, *diff),
-                    *(indirect.first if reaches_children else ()),
+                    *(indirect if reaches_children else ()),
                     *audit,
                 ],
             )
@@ -94,13 +90,11 @@ class MonitorChanges(MonitorQueries):
             after = await self._store.change_monitor(found.monitor.id, change)
         if after is None:
             raise monitor_not_found(ref)
-        if has_reached_children:
-            await indirect.save_rest(self._store)
         return after
 
     async def _review_children(
         self, before: Monitor, after: Monitor, *, synced: bool
-    ) -> IndirectAudit:
+    ) -> list[AuditEntry]:
         try:
             return await IndirectChanges.of(self).review_edit(before, after, self._limits)
         except (Forbidden, InvalidInput) as error:

@@ -7,7 +7,6 @@ from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.pauses_and_edits import cancel_runs, pause, resume
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.sources.entries import set_user_pause
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.jobs.indirect_changes import IndirectChanges
 from tocsin.services.monitors.changes import Decision, MonitorChanges, entry_error
 from tocsin.store.port.monitors import MonitorWithState
@@ -71,9 +70,7 @@ class MonitorControls(MonitorChanges):
 
     async def _end_excuse(self, ref: str, decide: Decision, action: str) -> MonitorWithState:
         """Apply a change after which a run can count as missed, so that waiting standbys start."""
-        found, indirect = await self.get(ref), IndirectAudit()
+        found, indirect = await self.get(ref), list[AuditEntry]()
         if decide(found, self._now()) is not None:
             indirect = await IndirectChanges.of(self).review_miss(found.monitor)
-        after = await self._apply_change(ref, decide, action, audit=indirect.first)
-        await indirect.save_rest(self._store)
-        return after
+        return await self._apply_change(ref, decide, action, audit=indirect)

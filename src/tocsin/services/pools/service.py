@@ -18,7 +18,6 @@ from tocsin.domain.jobs.model import Json
 from tocsin.domain.pools.model import DEFAULT_MAX_WAIT
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
 from tocsin.services.common.durations import read_optional_duration
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.pools.schemas import READ_ONLY, PoolIn
@@ -98,9 +97,9 @@ class PoolService(DocumentService[_Store]):
         return dict(document.data)
 
     @override
-    async def _review_users(self, before: Document, after: Document) -> IndirectAudit:
+    async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:
         if {**before.data, "description": ""} == {**after.data, "description": ""}:
-            return IndirectAudit()
+            return []
         return await IndirectChanges.of(self).review_pool(after.name)
 
     @override

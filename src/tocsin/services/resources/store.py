@@ -116,8 +116,6 @@ class StoreProxy(ABC):
     list_scheduled_jobs = _read(ResourceStore.list_scheduled_jobs)
     list_secrets = _read(ResourceStore.list_secrets)
     list_transitions = _read(ResourceStore.list_transitions)
-    list_unfinished_batches = _read(ResourceStore.list_unfinished_batches)
-    list_unfinished_changes = _read(ResourceStore.list_unfinished_changes)
     list_waiting_children = _read(ResourceStore.list_waiting_children)
     load_report_body = _read(ResourceStore.load_report_body)
     measure_documents = _read(ResourceStore.measure_documents)

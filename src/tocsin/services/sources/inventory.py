@@ -21,7 +21,6 @@ from tocsin.domain.sources.names import monitor_name, monitor_prefix, source_tag
 from tocsin.domain.value import Json
 from tocsin.pacing import cooperatively
 from tocsin.services.calendars.lookup import load_calendars
-from tocsin.services.common.indirect_audit import IndirectAudit
 from tocsin.services.common.inventories import Comparison, compare_inventory
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService, CallerScope
@@ -102,7 +101,6 @@ class InventoryWriter(AuditedService[InventoryStore]):
         """``False`` if a concurrent request kept an entry from being stored."""
         self._new: list[tuple[MonitorWithState, AuditEntry]] = []
         self._edited: list[tuple[str, MonitorEditor]] = []
-        self._indirect: dict[str, IndirectAudit] = {}
         self._deleted: list[tuple[str, AuditEntry]] = []
 
     async def apply(self, entries: Sequence[EntryIn], digest: str | None) -> Inventory:
@@ -213,14 +211,11 @@ class InventoryWriter(AuditedService[InventoryStore]):
             try:
                 indirect = await reviewer.review_edit(before, after, limits)
             except Forbidden:  # Its deadlines would start a hidden standby.
-                after, indirect = (
-                    replace(after, spec=keep_timing(before.spec, spec)),
-                    IndirectAudit(),
-                )
+                after, indirect = (replace(after, spec=keep_timing(before.spec, spec)), [])
         if after != before:
             self._edit(before, after, indirect)
             self.changes["updated"] += 1
-            if indirect.first:  # Its children fill the transaction.
+            if indirect:  # Its children fill the transaction.
                 await self._flush()
 
     async def _remove(self, unlisted: Sequence[MonitorWithState], now: Millis) -> list[Monitor]:
@@ -231,7 +226,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             assert entry is not None  # noqa: S101  # it is the source's
             if entry.removed_at is None:
                 kept.append(replace(monitor, entry=replace(entry, removed_at=now, digest="")))
-                self._edit(monitor, kept[-1], IndirectAudit())
+                self._edit(monitor, kept[-1], [])
                 self.changes["removed"] += 1
             elif now < entry.removed_at + self._limits.retention or (
                 await self._store.list_children(monitor.id, limit=1)
@@ -242,7 +237,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             await self._flush_if_full()
         return kept
 
-    def _edit(self, before: Monitor, after: Monitor, indirect: IndirectAudit) -> None:
+    def _edit(self, before: Monitor, after: Monitor, indirect: list[AuditEntry]) -> None:
         def change(current: MonitorWithState) -> MonitorEdit | None:
             if current.monitor != before:
                 self._is_complete = False
@@ -253,8 +248,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             result = MonitorWithState(monitor=edited, state=step.state)
             diff = masked_diff(audit_fields(current), audit_fields(result))
             audit = [self._audit_entry("update", edited, *diff)] if any(diff) else []
-            self._indirect[before.id] = indirect
-            return MonitorEdit(monitor=edited, step=step, audit=[*audit, *indirect.first])
+            return MonitorEdit(monitor=edited, step=step, audit=[*audit, *indirect])
 
         self._edited.append((before.id, change))
 
@@ -279,8 +273,6 @@ class InventoryWriter(AuditedService[InventoryStore]):
                 self._source, batch, now=self._now(), limit=limit
             )
         )
-        while self._indirect:
-            await self._indirect.popitem()[1].save_rest(self._store)
         self.changes["created"] += len(added)
         missing = [current.monitor for current, _ in batch.new if current.monitor.name not in added]
         if not missing:

@@ -58,6 +58,7 @@ from tocsin.store.port.jobs import (
 from tocsin.store.port.maintenance import MaintenanceStore, MetadataReader, Stats
 from tocsin.store.port.monitors import MonitorDefinitionStore, MonitorStore
 from tocsin.store.port.nodes import Node, NodeReader, NodeStore, Rescuer
+from tocsin.store.port.operations import OperationStore
 from tocsin.store.port.outbox import OutboxStore
 from tocsin.store.port.page import Cursor, Page
 from tocsin.store.port.periods import PeriodStore
@@ -149,6 +150,7 @@ class Store(
     ClaimStore,
     DeferredStore,
     DependencyStore,
+    OperationStore,
     NodeStore,
     MonitorStore,
     SourceStore,

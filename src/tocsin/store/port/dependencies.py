@@ -9,7 +9,8 @@ The other methods of the store keep dependencies up to date in their own transac
 - The success of a parent without a schedule creates its followers' runs.
 - A new waiting run is paired with its parents' periods.
 
-What such a transaction cannot do at once is due for ``check_dependencies`` immediately.
+What such a transaction cannot do at once becomes an operation, or is due for
+``check_dependencies``.
 """
 
 from collections.abc import Callable, Sequence
@@ -32,7 +33,7 @@ class DependencyChanges:
     """The runs that were released or ended, or whose wait has changed."""
     jobs: list[JobChange] = field(default_factory=list)
     more: bool = False
-    """Whether it left work for ``check_dependencies``."""
+    """Whether it left an operation, or work for ``check_dependencies``."""
 
 
 class FollowerCursor(NamedTuple):
@@ -88,7 +89,7 @@ class DependencyStore(ChildReader, Protocol):
         """Set the function that is called after each commit that has affected children."""
 
     async def check_dependencies(self, *, now: Millis) -> bool:
-        """Handle a batch of due waits, and of children that an edit or a success has yet to reach.
+        """Handle a batch of due waits, and of children that an edit has yet to reach.
 
         Namespaces take turns. Returns whether more may be due.
         """

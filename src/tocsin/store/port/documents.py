@@ -21,29 +21,15 @@ from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.kinds import DocumentKind as DocumentKind  # noqa: PLC0414  # re-exported
 from tocsin.domain.resources.references import Reference
 
-PART_LENGTH = 65_536
-"""Characters of a long text in one row. SQLite reads all of each row that a search passes."""
-
-
-def split_text(text: str) -> list[str]:
-    """Cut a text into parts."""
-    return [text[start : start + PART_LENGTH] for start in range(0, len(text), PART_LENGTH)]
-
 
 class EncodedJson(Mapping[str, Json]):
     """An object that is decoded when it is first read, and is stored and pickled as its text.
 
     An owner's record can have 64 MB, and the node only passes it between the store and a worker.
-    It does so in parts, because no other thread runs while a text is copied.
     """
 
-    def __init__(self, *parts: str) -> None:
-        self.parts = [piece for part in parts for piece in split_text(part)]
-
-    @property
-    def text(self) -> str:
-        """The object as JSON."""
-        return "".join(self.parts)
+    def __init__(self, text: str) -> None:
+        self.text = text
 
     @cached_property
     def _value(self) -> dict[str, Json]:
@@ -63,7 +49,7 @@ class EncodedJson(Mapping[str, Json]):
 
     def __reduce__(self) -> tuple[object, ...]:
         """Pickle only the text."""
-        return EncodedJson, tuple(self.parts)
+        return EncodedJson, (self.text,)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

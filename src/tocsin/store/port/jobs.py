@@ -224,12 +224,6 @@ class JobStore(Protocol):
     async def resolve_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
         """Return the job that each name or id refers to. An id also finds a deleted one."""
 
-    async def list_unfinished_batches(self) -> Mapping[str, str]:
-        """Return the namespaces with a committed batch whose jobs cannot all be read yet.
-
-        Each has a value that changes when more of its jobs are added.
-        """
-
     async def finish_batch(self, namespace: str) -> None:
         """Make all jobs of a namespace's committed batch readable; usually there is none."""
 
@@ -283,12 +277,6 @@ class JobStore(Protocol):
         """Apply a job's stored change to its next waiting executions, and return the ended ones.
 
         Returns ``None`` once it has reached them all, which is usually at once.
-        """
-
-    async def list_unfinished_changes(self) -> Mapping[str, str]:
-        """Return the ids of the jobs that need ``continue_change``.
-
-        Each has a value that changes with every step.
         """
 
     async def list_ended_pauses(self, *, now: Millis, limit: int) -> Sequence[tuple[str, str]]:

@@ -57,10 +57,8 @@ class PendingWork:
     """Whether jobs and monitors are in more than one."""
     orphans: bool = False
     """Whether executions are claimed by a node that is no longer registered."""
-    unfinished_batches: bool = False
-    """Whether ``list_unfinished_batches`` would return any."""
-    unfinished_changes: bool = False
-    """Likewise for ``list_unfinished_changes``."""
+    operations: bool = False
+    """Whether ``list_operations`` would return any."""
     documents: int = 0
     """A number that changes whenever a document changes."""
     secrets: int = 0
@@ -172,12 +170,8 @@ class MaintenanceStore(MetadataReader, Protocol):
     async def reorganize(self) -> bool:
         """Do a short step of a migration that runs beside the nodes; return whether it did one."""
 
-    async def finish_large_writes(self, now: Millis) -> None:
-        """Clean up after writes in several transactions that a crash or an error has interrupted.
-
-        Deletes what was staged but not committed, and gives the new days of calendars to their
-        remaining users. For a committed batch of jobs, see ``JobStore.finish_batch``.
-        """
+    async def delete_abandoned_batches(self, now: Millis) -> None:
+        """Delete the jobs that a crashed request has staged but not committed."""
 
     async def stats(
         self,

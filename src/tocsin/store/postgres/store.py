@@ -38,7 +38,9 @@ class PostgresStore(SqlStore):
         return super()._blocking_cost(new) if new.job.spec.after else 0
 
     async def reorganize(self) -> bool:
-        """Do a step of merging the daily partitions of older releases."""
+        """Also merge the daily partitions of older releases."""
+        if await super().reorganize():
+            return True
         try:
             return await self._database.write(partitions.merge_partitions)
         except Exception as error:

@@ -51,6 +51,7 @@ _FORWARDED = {
     "note_key_use": "record_key_use",
     "set_fact": "set_metadata",
     "ensure_runner": "ensure_runner",
+    "add_failures": "_add_failures",
 }
 """Store methods with JSON arguments, by RPC name. Older nodes use the RPC and argument names."""
 _REPEATABLE = frozenset({"renew", "time", "position", "insert_section"})
@@ -144,6 +145,10 @@ class ReplicatedStore(SqlStore):
     @override
     async def ensure_runner(self, **params: Any) -> None:
         await self._forward_call("ensure_runner", **params)
+
+    @override
+    async def _add_failures(self, **params: Any) -> None:
+        await self._forward_call("add_failures", **params)
 
     @override
     async def replan_timers(

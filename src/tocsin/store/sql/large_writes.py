@@ -1,9 +1,9 @@
-"""Writes that take several transactions, so that others need not wait for all of it."""
+"""The transactions of a batch of jobs that is too large for one: see ``staged_batches``."""
 
 import asyncio
 import math
-from collections.abc import AsyncIterator, Iterable, Sequence
-from contextlib import asynccontextmanager, suppress
+from collections.abc import Sequence
+from contextlib import suppress
 from functools import partial
 
 import structlog
@@ -11,26 +11,32 @@ from sqlalchemy import Connection
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import StoreError, TocsinError
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.store.port import IdempotentRequest, NewJob, StorageLimits
+from tocsin.store.port.operations import OperationKind
 from tocsin.store.port.write_cost import MAX_WRITE_COST, write_cost
-from tocsin.store.sql.common import text_parts
-from tocsin.store.sql.common.base import StoreBase, read_method
+from tocsin.store.sql.common.base import StoreBase
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request
-from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.jobs.batch_lock import find_unfinished_batch, list_unfinished_batches
+from tocsin.store.sql.jobs.batch_lock import find_unfinished_batch
 from tocsin.store.sql.jobs.bookkeeping import count_by_namespace
-from tocsin.store.sql.jobs.staged_batches import StagedBatch, insert_next_section
-from tocsin.store.sql.resources.large_documents import list_text_keys
+from tocsin.store.sql.jobs.staged_batches import (
+    StagedBatch,
+    discard_section,
+    insert_next_section,
+    list_staged_batches,
+)
+from tocsin.store.sql.nodes.formats import load_format
+from tocsin.store.sql.operations.rows import find_operations
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
 ABANDONED_AFTER: Millis = HOUR
-"""The age at which a text that nothing refers to is deleted: its writer has crashed."""
+"""The age at which a batch without a commit is deleted: its request has crashed."""
 
 
 class SqlLargeWrites(StoreBase):
-    """Stages, publishes and deletes texts in parts."""
+    """Stages, commits and inserts large batches."""
 
     _max_staged_bytes = math.inf
     """A batch with larger definitions is stored, or refused, in one transaction."""
@@ -38,12 +44,10 @@ class SqlLargeWrites(StoreBase):
     _finishing: asyncio.Lock
     """Lets one task at a time queue a section of a batch, so that a ping waits for at most one."""
 
-    async def finish_large_writes(self, now: Millis) -> None:
-        """Implement ``MaintenanceStore.finish_large_writes``."""
-        for key in await self._db.read(lambda conn: _find_unused(conn, now - ABANDONED_AFTER)):
-            await self._delete_unused_text(key)
-
-    list_unfinished_batches = read_method(list_unfinished_batches)
+    async def delete_abandoned_batches(self, now: Millis) -> None:
+        """Implement ``MaintenanceStore.delete_abandoned_batches``."""
+        for key in await self._db.read(partial(list_staged_batches, before=now - ABANDONED_AFTER)):
+            await self._discard_unless_committed(key)
 
     async def finish_batch(self, namespace: str) -> None:
         """Implement ``JobStore.finish_batch``."""
@@ -57,13 +61,15 @@ class SqlLargeWrites(StoreBase):
     async def _plan_stages(self, jobs: Sequence[NewJob]) -> StagedBatch | None:
         """Divide jobs into sections; return ``None`` if one transaction is to store them."""
 
-        def plan(_conn: Connection) -> StagedBatch | None:
+        def plan(conn: Connection) -> StagedBatch | None:
+            if load_format(conn) < FORMAT:
+                return None
             batch = StagedBatch(jobs)
             return batch if batch.size <= self._max_staged_bytes else None
 
         is_large = len(jobs) > 1 and sum(map(self._blocking_cost, jobs)) > MAX_WRITE_COST
         if is_large and len(count_by_namespace(jobs)) == 1:
-            return await self._db.read(plan)  # Not on the event loop.
+            return await self._db.read(plan)
         return None
 
     async def _create_in_stages(
@@ -75,18 +81,25 @@ class SqlLargeWrites(StoreBase):
     ) -> IdempotentRequest | None:
         if taken := await self._db.read(lambda conn: find_duplicate_request(conn, request)):
             return taken
-        async with self._staged_text(batch.key, batch.encode_sections(), batch.created_at):
+        try:
+            for number in range(len(batch.sections)):
+                await self._db.write(partial(batch.stage, number=number), "bulk")
             taken = await self._write(lambda tx: batch.commit(tx, limits, request, audit))
-        if taken is None:
-            try:
-                await self._finish_batch(batch.namespace, batch)
-            except TocsinError as error:  # The caller must not take the batch for refused.
-                log.warning("batch.unfinished", namespace=batch.namespace, error=str(error))
-        return taken
+        except Exception:
+            await self._discard_unless_committed(batch.key)
+            raise
+        if taken is not None:
+            await self._discard_unless_committed(batch.key)
+            return taken
+        try:
+            await self._finish_batch(batch.namespace, batch)
+        except TocsinError as error:  # The caller must not take the batch for refused.
+            log.warning("batch.unfinished", namespace=batch.namespace, error=str(error))
+        return None
 
     async def _finish_batches(self) -> None:
-        for namespace in await self._db.read(list_unfinished_batches):
-            await self._finish_batch(namespace)
+        for batch in await self._db.read(partial(find_operations, kind=OperationKind.JOB_BATCH)):
+            await self._finish_batch(batch.namespace)
 
     async def _finish_batch(self, namespace: str, known: StagedBatch | None = None) -> None:
         while await self._insert_section(namespace, known):
@@ -96,43 +109,7 @@ class SqlLargeWrites(StoreBase):
         async with self._finishing:
             return await self._write(lambda tx: insert_next_section(tx, namespace, known), "bulk")
 
-    @asynccontextmanager
-    async def _staged_text(
-        self, key: str, sections: Iterable[Sequence[str]], now: Millis
-    ) -> AsyncIterator[None]:
-        """Store a text, and delete it after the block unless that has stored a reference to it."""
-        try:
-            for number, parts in enumerate(sections):
-                await self._db.write(
-                    partial(
-                        text_parts.write_section, key=key, section=number, parts=parts, now=now
-                    ),
-                    "bulk",
-                )
-            yield
-        except Exception:
-            await self._delete_unused_text(key)
-            raise
-        await self._delete_unused_text(key)
-
-    async def _delete_unused_text(self, key: str) -> None:
-        def delete_section(tx: Transaction) -> bool:
-            number = text_parts.lock_first_section(tx.conn, key)
-            if number is None or _is_used(tx.conn, key):
-                return False
-            text_parts.delete_section(tx.conn, key, number)
-            return True
-
-        with suppress(StoreError):  # `finish_large_writes` deletes the rest.
-            while await self._write(delete_section, "bulk"):
+    async def _discard_unless_committed(self, key: str) -> None:
+        with suppress(StoreError):  # `delete_abandoned_batches` deletes the rest.
+            while await self._db.write(partial(discard_section, key=key), "bulk"):
                 pass
-
-
-def _find_unused(conn: Connection, before: Millis) -> list[str]:
-    texts = text_parts.list_texts(conn)
-    return [key for key, written_at in texts if written_at < before and not _is_used(conn, key)]
-
-
-def _is_used(conn: Connection, key: str) -> bool:
-    namespace = key.rpartition("/")[0]
-    return key == find_unfinished_batch(conn, namespace) or key in list_text_keys(conn, namespace)

@@ -19,10 +19,9 @@ from tocsin.store.sql.backfills.store import SqlBackfills
 from tocsin.store.sql.claims.store import SqlClaims
 from tocsin.store.sql.common.base import Database, WriteKind
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.common.transaction import NewLinks, Transaction
+from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.components.store import SqlComponents
 from tocsin.store.sql.deferred.store import SqlDeferred
-from tocsin.store.sql.dependencies.cycles import LongSearch
 from tocsin.store.sql.dependencies.store import SqlDependencies
 from tocsin.store.sql.executions.finished_runs import finish_transaction
 from tocsin.store.sql.executions.store import SqlExecutions
@@ -32,6 +31,7 @@ from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.maintenance.store import SqlMaintenance
 from tocsin.store.sql.monitors.store import SqlMonitors
 from tocsin.store.sql.nodes.store import SqlNodes
+from tocsin.store.sql.operations.store import SqlOperations
 from tocsin.store.sql.periods.store import SqlPeriods
 from tocsin.store.sql.pools.store import SqlPools
 from tocsin.store.sql.reliability.store import SqlReliability
@@ -53,6 +53,7 @@ CACHED_FREQUENT_JOBS = 100_000
 class SqlStore(
     SqlDependencies,
     SqlRunners,
+    SqlOperations,
     SqlJobs,
     SqlExecutions,
     SqlHooks,
@@ -80,6 +81,7 @@ class SqlStore(
     def __init__(self, database: Database, statements: Statements) -> None:
         super().__init__(database, statements, JobCache(CACHED_JOBS, CACHED_FREQUENT_JOBS))
         self._finishing = asyncio.Lock()
+        self._outdated_users = {}
         self._on_alert_work: Callable[[], None] = lambda: None
         self._on_dependency_changes: Callable[[DependencyChanges], None] = lambda _: None
 
@@ -93,21 +95,13 @@ class SqlStore(
 
     @override
     async def _try_write(self, work: Callable[[Transaction], T], kind: WriteKind = "user") -> T:
-        searched: dict[NewLinks, str] = {}
-
         def run(conn: Connection) -> tuple[T, DependencyChanges | None, bool]:
-            tx = Transaction(conn, self._statements, self._cache, searched)
+            tx = Transaction(conn, self._statements, self._cache)
             result = work(tx)
             changes = finish_transaction(tx, self._finish_dependency_work)
             return result, changes, tx.alerts.wake
 
-        outcome = None
-        while outcome is None:
-            try:
-                outcome = await self._db.write(run, kind)
-            except LongSearch as search:
-                searched[search.links] = await self._search_for_cycle(search.links)
-        result, changes, wake = outcome
+        result, changes, wake = await self._db.write(run, kind)
         if wake:
             self._on_alert_work()
         if changes is not None:

@@ -8,6 +8,7 @@ parameter, so each statement has constant text and is prepared once.
 from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.jobs.sizes import LARGE_SIZE
 from tocsin.store.sql.access.tables import audit
+from tocsin.store.sql.claims.candidates import CLAIM_CONDITIONS
 from tocsin.store.sql.common.rows import (
     CLAIMED_COLUMNS,
     CLAIMED_VALUES,
@@ -15,7 +16,6 @@ from tocsin.store.sql.common.rows import (
     JOB_COLUMNS,
     READ_JOB_SQL,
 )
-from tocsin.store.sql.common.statements import CLAIM_CONDITIONS
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
 from tocsin.store.sql.jobs.tables import timers

@@ -34,11 +34,11 @@ from tocsin.store.sql.access.audit import (
 from tocsin.store.sql.access.misplaced_jobs import find_misplaced_jobs
 from tocsin.store.sql.access.rows import key_from_row, key_row
 from tocsin.store.sql.access.tables import ROTATED, api_keys, sessions
-from tocsin.store.sql.common import text_parts
 from tocsin.store.sql.common.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.resources.legacy_texts import IS_TEXT_PART
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.stats import counters
 
@@ -196,8 +196,7 @@ class SqlAccess(StoreBase, AccessStore):
         names = set(counters.count_jobs_by_namespace(conn))
         for table in (api_keys, monitors):
             names.update(conn.scalars(select(table.c.namespace).distinct()))
-        defined = documents.c.kind != text_parts.KIND
-        names.update(conn.scalars(select(documents.c.namespace).where(defined).distinct()))
+        names.update(conn.scalars(select(documents.c.namespace).where(~IS_TEXT_PART).distinct()))
         return sorted(names - {ALL_NAMESPACES})
 
     @override

@@ -21,6 +21,7 @@ from tocsin.store.sql.alerts.outbox_rows import (
     schedule_channel_check,
 )
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents, notices
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
@@ -222,3 +223,9 @@ def _incident_row(state: IncidentState, review_at: Millis | None) -> dict[str, o
         "look_at": review_at,
         "data": INCIDENT.dump(state),
     }
+
+
+def request_incident_review(tx: Transaction, namespace: str) -> None:
+    """Schedule a re-evaluation of a namespace's open incidents after a configuration change."""
+    lock_incidents(tx.conn)
+    request_review(tx, incidents.c.closed_at.is_(None), incidents.c.namespace == namespace)

@@ -23,7 +23,7 @@ from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.sql.alerts.policy_cache import CachedPolicy, PolicyCache
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import UNREADABLE, load_json, sanitize_text
-from tocsin.store.sql.resources.large_documents import load_record
+from tocsin.store.sql.resources.owner_records import load_record
 from tocsin.store.sql.resources.tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -192,9 +192,7 @@ def load_documents(
             created_at=row.created_at,
             updated_at=row.updated_at,
             enabled=bool(row.enabled),
-            data=load_record(conn, row.data)
-            if row.kind == DocumentKind.OWNER
-            else load_json(row.data),
+            data=load_record(conn, row) if row.kind == DocumentKind.OWNER else load_json(row.data),
             sealed=row.sealed,
         )
         for row in conn.execute(query, filters)

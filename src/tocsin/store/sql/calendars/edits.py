@@ -1,4 +1,4 @@
-"""Editing and deleting calendars in short transactions, however many jobs a namespace has."""
+"""Editing and deleting calendars."""
 
 import asyncio
 from collections.abc import Callable, Sequence
@@ -6,19 +6,18 @@ from contextlib import suppress
 from functools import partial
 
 from sqlalchemy import Connection
-from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import Millis
 from tocsin.domain.schedule.open_days import decode_open_days
 from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.incidents import request_incident_review
 from tocsin.store.sql.calendars import outdated_users
 from tocsin.store.sql.calendars.outdated_users import OutdatedUser, find_outdated_users
 from tocsin.store.sql.calendars.stale_copies import (
-    begin_deletion,
-    end_deletion,
     load_open_days,
     peek_open_days,
 )
@@ -27,18 +26,18 @@ from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.large_writes import SqlLargeWrites
-from tocsin.store.sql.resources.rows import delete_row, put_row, request_incident_review
+from tocsin.store.sql.operations.rows import (
+    find_operation,
+    finish_operation,
+)
+from tocsin.store.sql.resources.rows import delete_row, put_row
 
 
 class SqlCalendarEdits(SqlLargeWrites):
     """Searches a calendar's users in read transactions, and updates a few in each write."""
 
-    @override
-    async def finish_large_writes(self, now: Millis) -> None:
-        clock = _start_clock(now)
-        for namespace, name in await self._db.read(outdated_users.list_marked_calendars):
-            await self._finish_calendar(namespace, name, clock)
-        await super().finish_large_writes(now)
+    _outdated_users: dict[str, list[Sequence[OutdatedUser]]]
+    """By subject, what is left of the last search. Only a search without results ends an edit."""
 
     async def _put_calendar(
         self, calendar: Document, if_version: int | None, audit: Sequence[AuditEntry]
@@ -59,61 +58,61 @@ class SqlCalendarEdits(SqlLargeWrites):
             if not put_row(conn, calendar, dump_json(dict(calendar.data)), if_version):
                 return False
             if before not in (None, days):
-                outdated_users.mark_edited(conn, calendar)
+                outdated_users.begin_edit(conn, calendar)
                 update_silences(conn, calendar)
                 update_users(tx, namespace, name, first, calendar.updated_at)
             request_incident_review(tx, namespace)
             write_audit(tx, audit, [namespace])
             return True
 
-        first = next(iter(await self._db.read(find)), ())
+        first, *rest = await self._db.read(find) or [()]
         if stored := await self._write(save):
-            with suppress(StoreError):  # It is saved, and `finish_large_writes` continues.
-                await self._finish_calendar(namespace, name, now)
+            self._outdated_users[subject := f"{namespace}/{name}"] = rest
+            with suppress(StoreError):  # It is saved, and the engine continues.
+                while await self._continue_calendar_edit(subject, now()):
+                    pass
         return stored
 
-    async def _finish_calendar(self, namespace: str, name: str, now: Callable[[], Millis]) -> None:
-        def find(conn: Connection) -> tuple[str | None, list[Sequence[OutdatedUser]]]:
-            mark = outdated_users.load_mark(conn, namespace, name)
-            if not (days := mark and peek_open_days(conn, namespace, name)):
-                return mark, []
-            return mark, find_outdated_users(conn, namespace, name, decode_open_days(days))
+    async def _continue_calendar_edit(self, subject: str, now: Millis) -> bool:
+        """Update some users, or search for more; return whether any may be left."""
+        namespace, name = subject.split("/", 1)
 
+        def find(conn: Connection) -> tuple[Operation | None, list[Sequence[OutdatedUser]]]:
+            edit = find_operation(conn, OperationKind.CALENDAR_EDIT, subject)
+            if edit is None or (days := peek_open_days(conn, namespace, name)) is None:
+                return edit, []
+            return edit, find_outdated_users(conn, namespace, name, decode_open_days(days))
+
+        if parts := self._outdated_users.get(subject):
+            users = parts.pop(0)
+            await self._write(lambda tx: update_users(tx, namespace, name, users, now), "bulk")
+            return True
         # No later write can add an outdated user: see `require_current_calendars`.
-        mark, parts = await self._db.read(find)
-        for part in parts:
-            await self._write(
-                partial(update_users, namespace=namespace, name=name, users=part, now=now()),
-                "bulk",
-            )
-        if mark is not None:
-            await self._db.write(
-                lambda conn: outdated_users.remove_mark(conn, namespace, name, mark)
-            )
+        edit, parts = await self._db.read(find)
+        if parts:
+            self._outdated_users[subject] = parts
+            return True
+        self._outdated_users.pop(subject, None)
+        if edit is not None:
+            await self._db.write(partial(finish_operation, operation=edit))
+        return False
 
     async def _delete_calendar(
         self, namespace: str, name: str, audit: Sequence[AuditEntry]
     ) -> bool:
-        """Delete a calendar that a search finds unused, unless it has gained a user since."""
-
-        def begin(tx: Transaction) -> str | None:
+        def delete(tx: Transaction) -> bool:
             # Before the calendar's lock, for which the commit of a batch may wait.
             require_no_unfinished_batch(tx, namespace)
-            return begin_deletion(tx.conn, namespace, name)
-
-        def commit(tx: Transaction, token: str) -> bool:
-            if not end_deletion(tx.conn, namespace, name, token):
+            if not delete_row(tx.conn, DocumentKind.CALENDAR, namespace, name):
                 return False
-            delete_row(tx.conn, DocumentKind.CALENDAR, namespace, name)
+            require_unused_calendar(tx.conn, namespace, name)
             request_incident_review(tx, namespace)
             write_audit(tx, audit, [namespace])
             return True
 
-        while (token := await self._write(begin)) is not None:
-            await self._db.read(lambda conn: require_unused_calendar(conn, namespace, name))
-            if await self._write(partial(commit, token=token)):
-                return True
-        return False
+        # Decoding thousands of users would hold up other writes.
+        await self._db.read(lambda conn: require_unused_calendar(conn, namespace, name))
+        return await self._write(delete)
 
 
 def _start_clock(start: Millis) -> Callable[[], Millis]:

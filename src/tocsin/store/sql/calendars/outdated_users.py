@@ -1,13 +1,10 @@
-"""The jobs and monitors that have yet to get a calendar's new days.
-
-An edit marks its calendar, and the mark stays until none is left, so any node can continue.
-"""
+"""The jobs and monitors that have yet to get a calendar's new days."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
-from sqlalchemy import Connection, delete, select
+from sqlalchemy import Connection, select
 
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import MAX_INSTANT, Millis
@@ -16,20 +13,19 @@ from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.store.port.documents import Document
 from tocsin.store.port.monitors import MonitorWithState
+from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost
-from tocsin.store.sql.common.metadata_keys import get_metadata, list_metadata, swap_metadata
 from tocsin.store.sql.common.rows import job_from_row
-from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.jobs.cache import row_size
 from tocsin.store.sql.jobs.streaming import stream_job_rows
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.rows import try_decode_monitor
+from tocsin.store.sql.operations.rows import find_operation, save_operation
 from tocsin.store.sql.resources.users import select_job_candidates, select_monitor_candidates
 
 USER_COST = MAX_WRITE_COST // 200
 """The cost of rewriting a small definition."""
 
-_PREFIX = "edited_calendar/"
 _NEXT_FIRE = select(timers.c.fire_at).where(timers.c.job_id == jobs.c.id).scalar_subquery()
 
 
@@ -73,28 +69,14 @@ def _read_users(
                 yield OutdatedUser(due, monitor.id, is_job=False, cost=2 * USER_COST)
 
 
-def mark_edited(conn: Connection, calendar: Document) -> None:
-    """Record that a version of a calendar has new days, and since when."""
-    key = f"{_PREFIX}{calendar.namespace}/{calendar.name}"
-    swap_metadata(conn, key, f"{calendar.version} {calendar.updated_at}")
+def begin_edit(conn: Connection, calendar: Document) -> None:
+    """Store the operation of a locked calendar's version that has new days."""
+    subject = f"{calendar.namespace}/{calendar.name}"
+    state = f"{calendar.version} {calendar.updated_at}"
+    save_operation(conn, Operation(OperationKind.CALENDAR_EDIT, subject, calendar.namespace, state))
 
 
 def load_edit_time(conn: Connection, namespace: str, calendar: str) -> Millis | None:
     """Return when a calendar that may have outdated users got its days."""
-    mark = load_mark(conn, namespace, calendar)
-    return None if mark is None else int(mark.split()[-1])
-
-
-def load_mark(conn: Connection, namespace: str, calendar: str) -> str | None:
-    """Return the mark of a calendar that may have outdated users."""
-    return get_metadata(conn, f"{_PREFIX}{namespace}/{calendar}")
-
-
-def remove_mark(conn: Connection, namespace: str, calendar: str, mark: str) -> None:
-    """Remove a calendar's mark, unless a later edit has replaced it."""
-    conn.execute(delete(facts).filter_by(name=f"{_PREFIX}{namespace}/{calendar}", value=mark))
-
-
-def list_marked_calendars(conn: Connection) -> list[list[str]]:
-    """Return the namespace and name of each calendar that has a mark."""
-    return [name.split("/", 1) for name in list_metadata(conn, _PREFIX)]
+    edit = find_operation(conn, OperationKind.CALENDAR_EDIT, f"{namespace}/{calendar}")
+    return None if edit is None else int(edit.state.split()[-1])

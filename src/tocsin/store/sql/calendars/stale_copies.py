@@ -1,18 +1,16 @@
 """The check that a schedule which is being saved has its calendar's present days."""
 
-import secrets
 from collections.abc import Iterable
 from typing import Any
 
-from sqlalchemy import Connection, Select, delete, select
+from sqlalchemy import Connection, Select, select
 
 from tocsin.domain.errors import Conflict
 from tocsin.domain.jobs.codec import INHERITED_SCHEDULE
 from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.domain.schedule import Schedule
-from tocsin.store.sql.common.metadata_keys import lock_metadata
+from tocsin.store.sql.common.metadata_keys import delete_metadata
 from tocsin.store.sql.common.rows import load_json, sanitize_text
-from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.resources.tables import documents
 
 _CALENDAR = select(documents.c.data).filter_by(kind=DocumentKind.CALENDAR.value)
@@ -52,8 +50,7 @@ def require_current_calendar(
 def require_current_calendars(conn: Connection, schedules: Iterable[tuple[str, Schedule]]) -> None:
     """Raise ``Conflict`` if a schedule, given with its namespace, has an outdated calendar.
 
-    The lock makes a concurrent edit of the calendar wait, and then find the new user. A deletion
-    that has begun must search again.
+    The lock makes a concurrent edit or deletion of the calendar wait, and then find the new user.
     """
     copies = {
         (namespace, days.calendar, days.open_days)
@@ -65,22 +62,5 @@ def require_current_calendars(conn: Connection, schedules: Iterable[tuple[str, S
             raise Conflict(
                 f"the calendar {name} was changed during this request; try again", code="contended"
             )
-        conn.execute(delete(facts).filter_by(name=_deletion_key(namespace, name)))
-
-
-def begin_deletion(conn: Connection, namespace: str, name: str) -> str | None:
-    """Return a token that stays valid until a calendar gains a user; ``None`` if it is missing."""
-    if load_open_days(conn, namespace, name, shared=False) is None:
-        return None
-    return lock_metadata(conn, _deletion_key(namespace, name), secrets.token_hex(16))
-
-
-def end_deletion(conn: Connection, namespace: str, name: str, token: str) -> bool:
-    """Lock a calendar, and use up a token; return whether that was still valid."""
-    found = load_open_days(conn, namespace, name, shared=False) is not None
-    mark = delete(facts).filter_by(name=_deletion_key(namespace, name), value=token)
-    return conn.execute(mark).rowcount == 1 and found
-
-
-def _deletion_key(namespace: str, name: str) -> str:
-    return f"deleted_calendar/{namespace}/{name}"
+        # A node of format 5 that is deleting the calendar then searches again.
+        delete_metadata(conn, f"deleted_calendar/{namespace}/{name}")

@@ -14,6 +14,10 @@ from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
 from tocsin.store.sql.common.statements import ClaimExclusions, DueTimer, Statements
 from tocsin.store.sql.executions.tables import WAITING, executions
 from tocsin.store.sql.jobs.tables import timers as timer_table
+from tocsin.store.sql.operations.rows import HAS_JOB_CHANGES
+
+CLAIM_CONDITIONS = f"(SELECT min(namespace) FROM pool_entries) IS NOT NULL, {HAS_JOB_CHANGES}"  # noqa: S608
+"""Whether any pool is in use, and whether any change of a job is unfinished."""
 
 EXTRA_CANDIDATES = 100
 """Rows read beyond the limit, since skipped or cancelled work uses no capacity."""

@@ -18,8 +18,6 @@ _DELETE_IF = _DELETE.where(facts.c.value == bindparam("was"))
 IN_RANGE = facts.c.name >= bindparam("first"), facts.c.name < bindparam("end")
 """Matches the keys with a prefix, given ``prefix_range``."""
 
-_LIST = select(facts).where(*IN_RANGE).order_by(facts.c.name)
-
 
 def get_metadata(conn: Connection, name: str, *, lock: bool = False) -> str | None:
     """Return the value of a metadata key, or ``None`` if unset. ``lock`` holds it until commit."""
@@ -39,13 +37,6 @@ def prefix_range(prefix: str) -> dict[str, str]:
 
 def _prefix_end(prefix: str) -> str:
     return prefix[:-1] + chr(ord(prefix[-1]) + 1)
-
-
-def list_metadata(conn: Connection, prefix: str, *, limit: int | None = None) -> dict[str, str]:
-    """Return the values of the metadata keys that start with a prefix, by the rest of the key."""
-    query = _LIST if limit is None else _LIST.limit(limit)
-    rows = conn.execute(query, prefix_range(prefix))
-    return {name.removeprefix(prefix): value for name, value in rows}
 
 
 def set_metadata(conn: Connection, name: str, value: str, *, if_value: str | None) -> bool:

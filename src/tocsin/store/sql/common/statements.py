@@ -14,18 +14,11 @@ from tocsin.domain.claims.misfire_and_overlap import LiveCounts, Timer
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json
-from tocsin.store.sql.common.metadata_keys import prefix_range
 from tocsin.store.sql.common.rows import Row, dump_json, last_error_kind
-from tocsin.store.sql.executions.tables import REVISION_PREFIX
 from tocsin.store.sql.monitors.report_statements import ReportStatements
 
 T = TypeVar("T")
 
-CLAIM_CONDITIONS = (
-    "(SELECT min(namespace) FROM pool_entries) IS NOT NULL, "
-    "(SELECT min(name) FROM facts WHERE name >= '{first}' AND name < '{end}') IS NOT NULL"
-).format_map(prefix_range(REVISION_PREFIX))
-"""Whether any pool is in use, and whether any change of a job is unfinished."""
 
 DueTimer: TypeAlias = tuple[str, Millis, Millis, int, int]
 """``job_id, fire_at, due_at, lane``, then the version of the job."""

@@ -5,7 +5,6 @@ A function that takes a ``Transaction`` may cause alerts or affect other jobs. O
 """
 
 from collections import Counter
-from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -78,14 +77,6 @@ class Inheritance(NamedTuple):
     """Whether the parent is one of those jobs, whose followers start only after it."""
 
 
-class NewLinks(NamedTuple):
-    """The jobs that an edit adds to the parents of an existing job."""
-
-    namespace: str
-    job_id: str
-    parent_ids: frozenset[str]
-
-
 @dataclass(slots=True)
 class DependencyWork:
     """The changes of one transaction that links, results and waits must follow."""
@@ -128,8 +119,6 @@ class Transaction:
     conn: Connection
     statements: Statements
     cache: JobCache
-    searched: Mapping[NewLinks, str] = field(default_factory=dict)
-    """The links that were searched for cycles after an earlier attempt, with their tokens."""
     alerts: AlertWork = field(default_factory=AlertWork)
     dependencies: DependencyWork | None = None
     counter_changes: Counter[str] = field(default_factory=Counter)

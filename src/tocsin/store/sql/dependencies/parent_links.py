@@ -19,9 +19,11 @@ from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.row_batches import insert_rows
-from tocsin.store.sql.common.transaction import NewLinks
-from tocsin.store.sql.dependencies.cycles import check_new_links, reject_cycles_among
-from tocsin.store.sql.dependencies.edited_parents import LinkWriter, load_unfinished_edits
+from tocsin.store.sql.dependencies.cycles import reject_cycles
+from tocsin.store.sql.dependencies.edited_parents import (
+    edit_links,
+    load_unfinished_edits,
+)
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
 from tocsin.store.sql.dependencies.work import has_children
 from tocsin.store.sql.jobs.cache import JobCache
@@ -115,7 +117,6 @@ class ParentLinks:
     def __init__(self, conn: Connection, cache: JobCache) -> None:
         self._conn = conn
         self._cache = cache
-        self.writer = LinkWriter(conn)
 
     def load_jobs(self, ids: Iterable[str]) -> dict[str, Job]:
         """Load jobs by id, omitting unreadable ones."""
@@ -151,20 +152,17 @@ class ParentLinks:
         return self._read(_LINKS, [{"ids": part} for part in sorted_chunks(job_ids)])
 
     def _read(self, query: Select[Any], parts: Sequence[Mapping[str, object]]) -> list[Link]:
-        # First, because another transaction may write the last links and remove their mark.
+        # First, because another transaction may write the last links and finish the operation.
         edits: Mapping[str, Any] = load_unfinished_edits(self._conn) if parts else {}
         rows = (Link(*row) for part in parts for row in self._conn.execute(query, part))
         return [
-            row._replace(**edits[row.parent_id].values) if row.parent_id in edits else row
-            for row in rows
+            row._replace(**edits[row.parent_id]) if row.parent_id in edits else row for row in rows
         ]
 
-    def save(
-        self, children: Collection[Job], now: Millis, searched: Mapping[NewLinks, str]
-    ) -> list[LinkedParent]:
+    def save(self, children: Collection[Job], now: Millis) -> list[LinkedParent]:
         """Link jobs to the parents that they name now; return the parents of the new links.
 
-        Raises ``InvalidInput`` for an unknown parent or a cycle; see ``check_new_links``.
+        Raises ``InvalidInput`` for an unknown parent or a cycle.
         """
         conn = self._conn
         before: dict[str, dict[str, Link]] = {job.id: {} for job in children}
@@ -175,7 +173,11 @@ class ParentLinks:
             conn.execute(_UNLINK, {"ids": part})
         insert_rows(conn, job_parents, rows)
         added = [row for row in rows if row["parent_id"] not in before[row["job_id"]]]
-        _reject_cycles(conn, children, added, searched)
+        gained: dict[str, set[str]] = {}
+        for new_link in added:
+            if new_link["kind"] == SubjectKind.JOB:
+                gained.setdefault(new_link["job_id"], set()).add(new_link["parent_id"])
+        reject_cycles(conn, children, gained)
         former = {parent_id for links in before.values() for parent_id in links}
         for parent_id in sorted(former - {row["parent_id"] for row in rows}):
             if not has_children(conn, parent_id):
@@ -239,7 +241,7 @@ class ParentLinks:
         if is_stale := not set(children).issubset(followed):
             edit["stale_since"] = now
         if edit:
-            self.writer.write(before.id, edit)
+            edit_links(self._conn, before, edit)
         return is_stale
 
     def mark_postponed(self, monitor: Monitor, due: Millis, now: Millis) -> None:
@@ -255,7 +257,7 @@ class ParentLinks:
         edit: dict[str, Millis | None] = {"rescheduled_at": now, "last_period": due}
         if (latest.last_period or 0) > previous and not self._conn.scalar(_RESULT, awaited):
             edit = {"rescheduled_at": latest.rescheduled_at, "last_period": latest.last_period}
-        self.writer.write(monitor.id, edit)
+        edit_links(self._conn, monitor, edit)
 
     def mark_followed(self, job_ids: Collection[str]) -> int:
         """Clear the marks of jobs whose definitions agree with their parents; return how many."""
@@ -271,22 +273,6 @@ class ParentLinks:
         """Move the marks that jobs still have behind the others; return how many have moved."""
         values = {"ids": sorted(job_ids), "now": now, "at": now + PUT_BACK_BY}
         return self._conn.execute(_PUT_BACK, values).rowcount
-
-
-def _reject_cycles(
-    conn: Connection,
-    children: Collection[Job],
-    added: Sequence[Mapping[str, Any]],
-    searched: Mapping[NewLinks, str],
-) -> None:
-    gained: dict[str, set[str]] = {}
-    for row in added:
-        if row["kind"] == SubjectKind.JOB:
-            gained.setdefault(row["job_id"], set()).add(row["parent_id"])
-    linked = [(job, frozenset(gained[job.id])) for job in children if job.id in gained]
-    reject_cycles_among({job.id: parents for job, parents in linked if job.version == 1})
-    edits = [NewLinks(job.namespace, job.id, parents) for job, parents in linked if job.version > 1]
-    check_new_links(conn, edits, searched)
 
 
 def _follows(job: Job, parents: Sequence[LinkedParent]) -> bool:

@@ -46,6 +46,9 @@ from tocsin.store.sql.executions.unfinished import (
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
 
+WAITS_PER_TRANSACTION = 200
+"""The waiting runs that one step decides about, each counted once for each of its parents."""
+
 CATCH_UP_RECHECK: Millis = 5 * SECOND
 """How often a deadline is checked again while results may be delayed by an outage."""
 
@@ -55,7 +58,7 @@ READS_PER_BACKLOG = 20
 """Finding the namespaces reads all due waits, so one with more of them gets a longer turn."""
 
 MAX_SHARES = 10
-"""The longest turn, in shares. It must stay well below ``WOKEN_PER_READ`` runs."""
+"""The longest turn, in shares."""
 
 wait = parent_waits.c
 

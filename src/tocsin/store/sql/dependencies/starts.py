@@ -1,7 +1,7 @@
 """Giving each job that follows a parent without a schedule a run for that parent's success.
 
-A small family gets its runs in the transaction of the success. A large one gets a mark instead,
-from which any node creates them, a page in each transaction.
+A small family gets its runs in the transaction of the success. A large one gets them from an
+operation, a page in each step.
 """
 
 from collections import deque
@@ -18,34 +18,28 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.repeats import find_covering_run
+from tocsin.store.port.operations import Operation
 from tocsin.store.port.write_cost import BYTES_PER_READ, divide_by_cost
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
 from tocsin.store.sql.dependencies.followers import CHILDREN
-from tocsin.store.sql.dependencies.start_marks import (
-    HAS_MARK,
-    StartMark,
-    add_mark,
-    lock_mark,
-    parent_range,
-    replace_mark,
-)
+from tocsin.store.sql.dependencies.parent_waits import WAITS_PER_TRANSACTION
 from tocsin.store.sql.dependencies.tables import job_parents
+from tocsin.store.sql.dependencies.unfinished_starts import Start, has_unfinished_start, queue_start
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.jobs.streaming import load_jobs
+from tocsin.store.sql.operations.rows import finish_operation, lock_operation, save_operation
 from tocsin.store.sql.periods.reader import SqlPeriodReader
 
 CHILDREN_PER_PAGE = 200
-"""The largest family that needs no mark. A large definition counts as several children."""
+"""The largest family that needs no operation. A large definition counts as several children."""
 
 STARTED_AT_ONCE = 500
-"""After this many children of small families, a transaction leaves marks for the others too."""
+"""After this many children of small families, a transaction leaves the others to operations."""
 
 link = job_parents.c
-_PAGE = (
-    CHILDREN.add_columns(HAS_MARK.label("has_mark"))
-    .where(link.job_id > bindparam("after"), link.job_id <= bindparam("last"))
-    .limit(bindparam("limit"))
+_PAGE = CHILDREN.where(link.job_id > bindparam("after"), link.job_id <= bindparam("last")).limit(
+    bindparam("limit")
 )
 _NEWEST_CHILD = (
     select(link.job_id).where(link.parent_id == bindparam("of")).order_by(link.job_id.desc())
@@ -53,28 +47,31 @@ _NEWEST_CHILD = (
 
 
 def start_followers(tx: Transaction, work: DependencyWork) -> bool:
-    """Act on the successes that a transaction has noted; return whether it leaves a mark."""
+    """Act on the successes that a transaction has noted; return whether it leaves an operation."""
     return bool(work.inherited) and _Starter(tx, work).finish(work.inherited)
 
 
-def continue_start(tx: Transaction, name: str, now: Millis, *, max_parents: int) -> None:
-    """Reach the next children of a mark, as far as they have ``max_parents`` parents in all.
+def continue_start(tx: Transaction, operation: Operation, now: Millis) -> None:
+    """Reach the next children, as far as they have ``WAITS_PER_TRANSACTION`` parents in all.
 
     All of their runs are then checked in this transaction, so that no later run overtakes one.
     """
-    if (mark := lock_mark(tx.conn, name)) is None:
+    if (locked := lock_operation(tx.conn, operation)) is None:
         return
+    start = Start.decode(locked.state)
     starter = _Starter(tx, tx.dependency_work(now))
-    rows, is_last = starter.read_page(mark, max_parents)
+    rows, is_last = starter.read_page(start, WAITS_PER_TRANSACTION)
     followers = starter.load_followers(rows)
 
     def count_parents(row: Any) -> int:
         return len(followers[row.id].spec.after) if row.id in followers else 0
 
-    page = next(divide_by_cost(rows, count_parents, max_parents), ())
-    is_last = is_last and len(page) == len(rows)
-    replace_mark(tx.conn, name, None if is_last else mark._replace(after=page[-1].id, turn_at=now))
-    starter.finish(starter.reach(mark.success, page, followers))
+    page = next(divide_by_cost(rows, count_parents, WAITS_PER_TRANSACTION), ())
+    if is_last and len(page) == len(rows):
+        finish_operation(tx.conn, locked)
+    else:
+        save_operation(tx.conn, locked._replace(state=start._replace(after=page[-1].id).encode()))
+    starter.finish(starter.reach(start.success, page, followers))
 
 
 class _Starter:
@@ -87,29 +84,30 @@ class _Starter:
         self._skipped: list[Execution] = []
 
     def finish(self, successes: Sequence[Inheritance]) -> bool:
-        """Start the small families and mark the others; return whether there were any others."""
-        conn, has_left_mark = self._tx.conn, False
-        pending = deque(map(StartMark, dict.fromkeys(successes)))
+        """Start the small families and queue the others; return whether there were any others."""
+        conn, has_queued = self._tx.conn, False
+        pending = deque(map(Start, dict.fromkeys(successes)))
         while pending:
-            mark = pending.popleft()
-            rows, is_last = self.read_page(mark, CHILDREN_PER_PAGE if self._room > 0 else 1)
+            start = pending.popleft()
+            parent_id = start.success.parent_id
+            rows, is_last = self.read_page(start, CHILDREN_PER_PAGE if self._room > 0 else 1)
             if not rows:
                 continue
-            if is_last and self._room > 0 and not rows[0].has_mark:
-                below = self.reach(mark.success, rows, self.load_followers(rows))
-                pending.extend(map(StartMark, below))
-            elif last := conn.scalar(_NEWEST_CHILD, {"of": mark.success.parent_id}):
-                add_mark(conn, mark._replace(last=last, turn_at=self._work.now))
-                has_left_mark = True
+            if is_last and self._room > 0 and not has_unfinished_start(conn, parent_id):
+                below = self.reach(start.success, rows, self.load_followers(rows))
+                pending.extend(map(Start, below))
+            elif last := conn.scalar(_NEWEST_CHILD, {"of": parent_id}):
+                queue_start(conn, start._replace(last=last))
+                has_queued = True
         if self._skipped:
             record_outcomes(self._tx, self._skipped)
-        return has_left_mark
+        return has_queued
 
-    def read_page(self, mark: StartMark, limit: int) -> tuple[Sequence[Any], bool]:
-        """Return the next children of a mark, and whether they are its last."""
-        parent_id = mark.success.parent_id
-        values = {"of": parent_id, "after": mark.after, "last": mark.last, "limit": limit + 1}
-        rows = self._tx.conn.execute(_PAGE, values | parent_range(parent_id)).all()
+    def read_page(self, start: Start, limit: int) -> tuple[Sequence[Any], bool]:
+        """Return the next children of a start, and whether they are its last."""
+        parent_id = start.success.parent_id
+        values = {"of": parent_id, "after": start.after, "last": start.last, "limit": limit + 1}
+        rows = self._tx.conn.execute(_PAGE, values).all()
         page = next(divide_by_cost(rows, _measure, limit), ())
         return page, len(page) == len(rows)
 
@@ -154,7 +152,7 @@ class _Starter:
         """Omit the jobs that a user has run for that time already."""
         if key.trigger_id:
             return jobs
-        reader = SqlPeriodReader(self._tx.conn, self._tx.cache, self._work.now, marks=False)
+        reader = SqlPeriodReader(self._tx.conn, self._tx.cache, self._work.now, unstarted=False)
         reader.preload_periods((job.id, key) for job in jobs)
         return [job for job in jobs if not find_covering_run(reader.load_periods(job, [key])[key])]
 

@@ -20,11 +20,8 @@ from tocsin.store.port.dependencies import (
     FollowerCursor,
 )
 from tocsin.store.sql.common.base import read_method, read_transaction
-from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.transaction import DependencyWork, NewLinks, Transaction
+from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies import wakeups
-from tocsin.store.sql.dependencies.cycles import begin_search, reject_cycle
-from tocsin.store.sql.dependencies.edited_parents import continue_edits, load_unfinished_edits
 from tocsin.store.sql.dependencies.followers import (
     MAX_FOLLOW_COST,
     list_follower_rows,
@@ -39,6 +36,7 @@ from tocsin.store.sql.dependencies.parent_links import (
 )
 from tocsin.store.sql.dependencies.parent_results import load_earlier_results, save_results
 from tocsin.store.sql.dependencies.parent_waits import (
+    WAITS_PER_TRANSACTION,
     WaitResolver,
     keep_due_waits,
     list_due_waits,
@@ -46,8 +44,7 @@ from tocsin.store.sql.dependencies.parent_waits import (
     list_waits_in_turn,
     take_first_waits,
 )
-from tocsin.store.sql.dependencies.start_marks import choose_marks
-from tocsin.store.sql.dependencies.starts import continue_start, start_followers
+from tocsin.store.sql.dependencies.starts import start_followers
 from tocsin.store.sql.dependencies.work import (
     has_children,
     lock_dependencies,
@@ -58,20 +55,8 @@ from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.views import load_job_views
 
-WAITS_PER_TRANSACTION = 200
-"""The waiting runs that one step decides about, each counted once for each of its parents."""
-
-BACKLOG_PER_TRANSACTION = 20
-"""The same for each step through a backlog, which other writes have to wait for again and again."""
-
 EDITS_PER_TRANSACTION = 100
-"""Children that follow an edit in its own transaction; fewer if they or their parents are large."""
-
-STALE_PER_TRANSACTION = 2
-"""The same for each later one. Beside a busy thread, each of a child's 15 statements takes 2 ms."""
-
-MAX_UNFINISHED_EDITS = 10
-"""No child follows while so many parents have marks: it can add one, and readers load them all."""
+"""Children that follow edits in one transaction; fewer if they or their parents are large."""
 
 
 class SqlDependencies(SqlJobs, DependencyStore):
@@ -120,25 +105,11 @@ class SqlDependencies(SqlJobs, DependencyStore):
 
     @override
     async def check_dependencies(self, *, now: Millis) -> bool:
-        edits, starts, (woken, finished) = await self._db.read(
-            lambda conn: (
-                len(load_unfinished_edits(conn)),
-                choose_marks(conn),
-                wakeups.find_marked_waits(conn, now),
-            )
-        )
-        for part in sorted_chunks(woken, wakeups.WOKEN_PER_TRANSACTION):
-            await self._db.write(partial(wakeups.wake_marked_waits, ids=part, now=now), "engine")
-        if finished:
-            await self._db.write(partial(wakeups.remove_marks, keys=finished), "engine")
-        edits = edits and await self._db.write(continue_edits, "engine")
-
         def check(tx: Transaction) -> tuple[DependencyWork | None, bool]:
             rows = list_due_waits(tx.conn, now, WAITS_PER_TRANSACTION + 1)
             due = take_first_waits(tx.conn, dict(rows), WAITS_PER_TRANSACTION)
             has_backlog = len(rows) > WAITS_PER_TRANSACTION or due != dict(rows)
-            may_follow = edits < MAX_UNFINISHED_EDITS
-            stale = list_stale_children(tx.conn, STALE_PER_TRANSACTION) if may_follow else ()
+            stale = list_stale_children(tx.conn, EDITS_PER_TRANSACTION)
             if stale or (due and not has_backlog):
                 work = tx.dependency_work(now)
                 work.due += () if has_backlog else due
@@ -148,11 +119,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         done, has_backlog = await self._write(check, "engine")
         if has_backlog:
             await self._check_in_turn(now)
-        for name in starts:
-            start = partial(continue_start, name=name, now=now, max_parents=BACKLOG_PER_TRANSACTION)
-            await self._write(start, "bulk")
-        has_marks = bool(edits or starts or woken or finished)
-        return has_backlog or has_marks or bool(done and done.has_advanced)
+        return has_backlog or bool(done and done.has_advanced)
 
     async def _check_in_turn(self, now: Millis) -> None:
         """Check some due waits of each namespace, in several transactions."""
@@ -161,7 +128,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         )
 
         def check(tx: Transaction) -> Collection[str]:
-            page = take_first_waits(tx.conn, rest, BACKLOG_PER_TRANSACTION)
+            page = take_first_waits(tx.conn, rest, WAITS_PER_TRANSACTION)
             if due := keep_due_waits(tx.conn, page, now):  # Another node may have been faster.
                 tx.dependency_work(now).due += due
             return page
@@ -169,12 +136,6 @@ class SqlDependencies(SqlJobs, DependencyStore):
         while rest:
             for run_id in await self._write(check, "engine"):
                 del rest[run_id]
-
-    async def _search_for_cycle(self, links: NewLinks) -> str:
-        """Do a ``LongSearch``, and return its token."""
-        token = await self._db.write(partial(begin_search, namespace=links.namespace))
-        await self._db.read(partial(reject_cycle, links=links))
-        return token
 
     def _finish_dependency_work(self, tx: Transaction, work: DependencyWork) -> DependencyChanges:
         """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
@@ -195,7 +156,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         tx.write_counters()
         lock_dependencies(conn)
         if work.children:
-            linked = links.save(work.children.values(), now, tx.searched)
+            linked = links.save(work.children.values(), now)
             work.results += load_earlier_results(conn, linked)
         for parent_id, name in work.deleted.items():
             if has_children(conn, parent_id):
@@ -214,7 +175,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         affected = wakeups.find_affected_waits(
             conn, wakeups.Wakeup(work.changed, children, parents)
         )
-        changes.more |= links.writer.has_left_mark or not affected.is_complete
+        changes.more |= not affected.is_complete
         woken = {
             run_id: job_id for run_id, job_id in sorted(affected.runs.items()) if run_id not in due
         }

@@ -10,8 +10,6 @@ from tocsin.store.sql.common.columns import Id, metadata, partial_index
 STALE = "stale_since IS NOT NULL"
 UNREPORTED = "report_from IS NOT NULL"
 
-UNFINISHED = "dependency_work/"
-"""The prefix of the metadata keys that mark work which was too much for its transaction."""
 
 job_parents = Table(
     "job_parents",

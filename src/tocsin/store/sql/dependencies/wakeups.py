@@ -1,34 +1,31 @@
 """Finding the waiting executions that a change affects.
 
-A transaction that finds too many stores its search as a mark. Any node can repeat that search
-outside a write transaction, and make the executions due, some at a time.
+A transaction that finds too many stores its search as an operation, which makes them due in steps.
 """
 
 import secrets
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from sqlalchemy import Connection, bindparam, or_, select, update
+from sqlalchemy import Connection, bindparam, or_, select, union_all, update
 
 from tocsin.domain.instant import Millis
+from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.metadata_keys import delete_metadata, list_metadata, set_metadata
 from tocsin.store.sql.common.rows import dump_json, load_json
-from tocsin.store.sql.dependencies.tables import UNFINISHED, parent_waits
+from tocsin.store.sql.dependencies.tables import parent_waits
 from tocsin.store.sql.dependencies.work import lock_dependencies
+from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.operations.rows import finish_operation, save_operation
 
 WOKEN_PER_TRANSACTION = 500
 
-WOKEN_PER_READ = 10_000
-"""Far more than are checked between two reads, because those that still wait are found again."""
+WOKEN_PER_STEP = 5_000
+"""Far more than are checked between two steps, because those that still wait are found again."""
 
-WOKEN_PER_PARENT = 200
-"""What a read still finds for each further parent, so that none waits until another is done."""
-
-MARKS_PER_READ = 20
-
-_PREFIX = f"{UNFINISHED}wakeup/"
 
 wait = parent_waits.c
 _WAITS = (
@@ -45,6 +42,9 @@ _MAKE_DUE = (
     update(parent_waits)
     .where(in_ids(wait.execution_id), wait.check_at > bindparam("at"))
     .values(check_at=bindparam("at"))
+)
+_NAMESPACES = union_all(
+    *(select(table.c.id, table.c.namespace).where(in_ids(table.c.id)) for table in (jobs, monitors))
 )
 
 
@@ -66,28 +66,25 @@ class Woken(NamedTuple):
 
 
 def find_affected_waits(conn: Connection, wakeup: Wakeup) -> Woken:
-    """Find some of the executions, and leave a mark for the others."""
+    """Find some of the executions, and leave the others to an operation in each namespace."""
     woken = _search(conn, wakeup, WOKEN_PER_TRANSACTION)
-    if woken.is_complete:
-        return woken
-    set_metadata(conn, _PREFIX + secrets.token_hex(16), dump_json(list(wakeup)), if_value=None)
+    if not woken.is_complete:
+        for namespace, part in _divide(conn, wakeup):
+            subject, state = secrets.token_hex(16), dump_json(list(part))
+            save_operation(conn, Operation(OperationKind.WAKEUP, subject, namespace, state))
     return woken
 
 
-def find_marked_waits(conn: Connection, now: Millis) -> tuple[set[str], list[str]]:
-    """Return executions that marks select and that are not due, and the marks without others."""
-    found: set[str] = set()
-    finished = []
-    for key, mark in list_metadata(conn, _PREFIX, limit=MARKS_PER_READ).items():
-        is_complete = True
-        # One parent at a time, so that no row which the search discards uses up its limit.
-        for part in _divide(Wakeup(*load_json(mark))):
-            limit = WOKEN_PER_READ if len(found) < WOKEN_PER_READ else WOKEN_PER_PARENT
-            woken = _search(conn, part, limit, after=now)
-            found.update(woken.runs)
-            is_complete &= woken.is_complete
-        finished += [key] if is_complete else []
-    return found, finished
+def continue_wakeup(conn: Connection, operation: Operation, now: Millis) -> None:
+    """Make further executions due. Checking one that is not affected does no harm."""
+    lock_dependencies(conn)
+    room = WOKEN_PER_STEP
+    for query, values in _list_queries(Wakeup(*load_json(operation.state))):
+        ids = conn.scalars(query, {**values, "after": now, "limit": room}).all()
+        make_due(conn, ids, now)
+        if (room := room - len(ids)) == 0:
+            return
+    finish_operation(conn, operation)
 
 
 def make_due(conn: Connection, ids: Iterable[str], at: Millis) -> None:
@@ -96,27 +93,21 @@ def make_due(conn: Connection, ids: Iterable[str], at: Millis) -> None:
         conn.execute(_MAKE_DUE, {"ids": part, "at": at})
 
 
-def wake_marked_waits(conn: Connection, ids: Sequence[str], now: Millis) -> None:
-    """Make some results of ``find_marked_waits`` due."""
-    lock_dependencies(conn)
-    make_due(conn, ids, now)
+def _divide(conn: Connection, wakeup: Wakeup) -> Iterator[tuple[str, Wakeup]]:
+    changed, job_ids, parent_ids = wakeup
+    by_namespace: dict[str, set[str]] = defaultdict(set)
+    for part in sorted_chunks([*changed, *job_ids, *parent_ids]):
+        for row in conn.execute(_NAMESPACES, {"ids": part}):
+            by_namespace[row.namespace].add(row.id)
+    for namespace, own in by_namespace.items():
+        periods = {parent_id: span for parent_id, span in changed.items() if parent_id in own}
+        yield namespace, Wakeup(periods, sorted(own & {*job_ids}), sorted(own & {*parent_ids}))
 
 
-def remove_marks(conn: Connection, keys: Iterable[str]) -> None:
-    """Remove marks whose executions are all due."""
-    for key in keys:
-        delete_metadata(conn, _PREFIX + key)
-
-
-def _divide(wakeup: Wakeup) -> Iterator[Wakeup]:
-    yield from (Wakeup({parent_id: span}, (), ()) for parent_id, span in wakeup.changed.items())
-    yield wakeup._replace(changed={})
-
-
-def _search(conn: Connection, wakeup: Wakeup, limit: int, *, after: Millis = -1) -> Woken:
+def _search(conn: Connection, wakeup: Wakeup, limit: int) -> Woken:
     found: dict[str, str] = {}
     for query, values in _list_queries(wakeup):
-        rows = conn.execute(query, {**values, "after": after, "limit": limit + 1}).all()
+        rows = conn.execute(query, {**values, "after": -1, "limit": limit + 1}).all()
         for run_id, job_id, parent_id, period in rows[:limit]:
             span = wakeup.changed[parent_id] if query is _OF_PERIODS else None
             if span is None or period is None or span[0] <= period <= span[1]:

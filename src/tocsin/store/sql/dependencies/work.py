@@ -26,12 +26,10 @@ from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.metadata_keys import has_prefix, lock_metadata
+from tocsin.store.sql.common.metadata_keys import lock_metadata
 from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
-from tocsin.store.sql.dependencies.tables import UNFINISHED, job_parents
+from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.jobs.tables import jobs
-
-HAS_UNFINISHED_WORK = exists().where(has_prefix(UNFINISHED))
 
 _PARENTS = select(jobs.c.id, jobs.c.kind).where(
     in_ids(jobs.c.id),

@@ -10,27 +10,21 @@ from collections.abc import Sequence
 import msgspec
 import structlog
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, delete, exists, func, or_, select, text
+from sqlalchemy import Connection, bindparam, delete, func, or_, select, text
 
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.executions.job_changes import Revision, revise_waiting
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.metadata_keys import (
-    delete_metadata,
-    get_metadata,
-    has_prefix,
-    list_metadata,
-    swap_metadata,
-)
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.deferred.tables import deferred_attempts
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
-from tocsin.store.sql.executions.tables import CLAIMED, LIVE, REVISION_PREFIX, executions
+from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions
 from tocsin.store.sql.executions.unfinished import (
     LockedRuns,
     lock_unfinished_executions,
@@ -39,6 +33,12 @@ from tocsin.store.sql.executions.unfinished import (
     write_execution_states,
 )
 from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.operations.rows import (
+    find_operation,
+    find_operations,
+    finish_operation,
+    save_operation,
+)
 from tocsin.store.sql.pools.entries import delete_entries, move_to_pool
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -49,7 +49,7 @@ MAX_REVISED = 500
 MIN_REVISED = 25
 """What each job gets of that, even if the transaction has spent it on others."""
 
-HAS_UNFINISHED_REVISION = exists().where(has_prefix(REVISION_PREFIX))
+_KIND = OperationKind.JOB_CHANGE
 
 # Prebuilt: building these statements takes longer than running them.
 _PHASE = (
@@ -107,12 +107,12 @@ def continue_revision(tx: Transaction, job_id: str, now: Millis) -> list[Executi
 
 def has_revision(conn: Connection, job_id: str) -> bool:
     """Return whether a change of a job has yet to reach some of its executions."""
-    return get_metadata(conn, REVISION_PREFIX + job_id) is not None
+    return find_operation(conn, _KIND, job_id) is not None
 
 
-def list_revisions(conn: Connection) -> dict[str, str]:
-    """Implement ``JobStore.list_unfinished_changes``."""
-    return list_metadata(conn, REVISION_PREFIX)
+def list_revisions(conn: Connection) -> list[str]:
+    """Return the ids of the jobs for which ``has_revision`` is true."""
+    return [change.subject for change in find_operations(conn, _KIND)]
 
 
 def lock_waiting_executions(conn: Connection, ids: Sequence[str]) -> list[Execution]:
@@ -122,11 +122,11 @@ def lock_waiting_executions(conn: Connection, ids: Sequence[str]) -> list[Execut
 
 
 def _pop_revision(conn: Connection, job_id: str) -> Revision | None:
-    if (stored := get_metadata(conn, REVISION_PREFIX + job_id)) is None:
+    if (stored := find_operation(conn, _KIND, job_id)) is None:
         return None
-    delete_metadata(conn, REVISION_PREFIX + job_id)
+    finish_operation(conn, stored)
     try:
-        return msgspec.json.decode(stored, type=Revision)
+        return msgspec.json.decode(stored.state, type=Revision)
     except msgspec.DecodeError:
         log.exception("revision.unreadable", job_id=job_id, remedy="check the job's waiting runs")
         return None
@@ -155,8 +155,8 @@ def _take_step(
         changed, revision = _apply_edit(conn, job, revision, waiting, now)
         ended += [run for run in changed if not run.live]
     if locked.more_after is not None:
-        revision = replace(revision, after=locked.more_after)
-        swap_metadata(conn, REVISION_PREFIX + job.id, msgspec.json.encode(revision).decode())
+        state = msgspec.json.encode(replace(revision, after=locked.more_after)).decode()
+        save_operation(conn, Operation(_KIND, job.id, job.namespace, state))
     return ended
 
 

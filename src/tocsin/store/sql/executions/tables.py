@@ -27,8 +27,6 @@ UNSUCCESSFUL = "finished_at IS NOT NULL AND state <> 'succeeded'"
 RERUN = "original_fire_time IS NOT NULL OR retry_of IS NOT NULL"
 """Matches the runs for an earlier period."""
 
-REVISION_PREFIX = "revision/"
-"""Precedes a job's id in the metadata key of its unfinished change: see ``job_changes.py``."""
 
 executions = Table(
     "executions",

@@ -1,6 +1,6 @@
 """The SQL implementation of ``HookStore``."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 import msgspec
 from msgspec.structs import asdict, replace
@@ -8,25 +8,30 @@ from sqlalchemy import Connection, delete, select
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.hooks.model import Hook
 from tocsin.domain.hooks.refusals import FailureCount, Refusal, RefusalReason, add_failures
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port.hooks import HookStore
-from tocsin.store.port.maintenance import MaintenanceStore
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
-from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, set_metadata
+from tocsin.store.sql.common.metadata_keys import (
+    get_metadata,
+    lock_metadata,
+    swap_metadata,
+)
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.hooks.tables import job_hooks
+from tocsin.store.sql.hooks.tables import hook_refusals, job_hooks
 from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.nodes.formats import load_format
 
 _REFUSALS = "hook_refusals"
-"""The metadata key of all refusals, which are rare and soon deleted."""
+"""The lock of all refusals, which are rare and soon deleted. In format 5, its value holds them."""
 
 
-class SqlHooks(StoreBase, HookStore, MaintenanceStore):
+class SqlHooks(StoreBase, HookStore):
     """The SQL implementation of ``HookStore``."""
 
     @override
@@ -59,7 +64,8 @@ class SqlHooks(StoreBase, HookStore, MaintenanceStore):
     @write_transaction
     def put_refusal(self, tx: Transaction, refusal: Refusal) -> None:
         key = refusal.job_id, refusal.reason
-        _change_refusals(tx.conn, [refusal], lambda old: (old.job_id, old.reason) != key)
+        others = (old for old in _lock_refusals(tx.conn) if (old.job_id, old.reason) != key)
+        _replace_refusals(tx.conn, [refusal, *others])
 
     @override
     async def add_failed_deliveries(
@@ -73,40 +79,54 @@ class SqlHooks(StoreBase, HookStore, MaintenanceStore):
         )
         rows = await self._read_latest(lambda conn: conn.execute(query).all())
         by_job = {job_id: by_token_hash[token_hash] for job_id, token_hash in rows}
-        # Compare and set, which a follower can ask of a leader of any version.
-        while by_job:
-            before = await self._read_latest(lambda conn: get_metadata(conn, _REFUSALS))
-            after = _encode_refusals(add_failures(_decode_refusals(before or "[]"), by_job, now))
-            if await self.set_metadata(_REFUSALS, after, if_value=before):
-                break
+        if by_job:
+            await self._add_failures(by_job=msgspec.to_builtins(by_job), now=now)
         return by_job
+
+    async def _add_failures(self, *, by_job: object, now: Millis) -> None:
+        """Take the counts as JSON, in which a follower sends them to its leader."""
+        counts = msgspec.convert(by_job, dict[str, FailureCount])
+        await self._db.write(
+            lambda conn: _replace_refusals(conn, add_failures(_lock_refusals(conn), counts, now))
+        )
 
     @override
     @read_transaction
     def list_refusals(self, conn: Connection) -> Sequence[Refusal]:
-        return _decode_refusals(get_metadata(conn, _REFUSALS) or "[]")
+        return _load_refusals(conn, get_metadata(conn, _REFUSALS) or "[]")
 
     @override
     @write_transaction
     def delete_refusals(self, tx: Transaction, refusals: Sequence[Refusal]) -> None:
-        _change_refusals(tx.conn, [], lambda old: old not in refusals)
+        _replace_refusals(tx.conn, [old for old in _lock_refusals(tx.conn) if old not in refusals])
 
 
-def _change_refusals(
-    conn: Connection, added: Sequence[Refusal], keep: Callable[[Refusal], bool]
-) -> None:
-    before = lock_metadata(conn, _REFUSALS, "[]")
-    after = _encode_refusals([*added, *filter(keep, _decode_refusals(before))])
-    set_metadata(conn, _REFUSALS, after, if_value=before)
+def _lock_refusals(conn: Connection) -> list[Refusal]:
+    return _load_refusals(conn, lock_metadata(conn, _REFUSALS, "[]"))
 
 
-def _encode_refusals(refusals: Sequence[Refusal]) -> str:
-    """Store ``FAILED`` as ``SLOW``, because 0.4.0 cannot read a list with a new reason."""
-    return msgspec.json.encode(_label_failures(refusals, RefusalReason.SLOW)).decode()
+def _load_refusals(conn: Connection, legacy: str) -> list[Refusal]:
+    """Return all refusals, newest first."""
+    rows = conn.scalars(select(hook_refusals.c.data).order_by(*hook_refusals.primary_key))
+    found = [msgspec.json.decode(data, type=Refusal) for data in rows]
+    found += _label_failures(msgspec.json.decode(legacy, type=list[Refusal]), RefusalReason.FAILED)
+    return sorted(found, key=lambda refusal: -refusal.at)
 
 
-def _decode_refusals(text: str) -> list[Refusal]:
-    return _label_failures(msgspec.json.decode(text, type=list[Refusal]), RefusalReason.FAILED)
+def _replace_refusals(conn: Connection, refusals: Sequence[Refusal]) -> None:
+    if load_format(conn) < FORMAT:  # Format 5 lacks the reason `FAILED`.
+        swap_metadata(conn, _REFUSALS, _encode(_label_failures(refusals, RefusalReason.SLOW)))
+        return
+    swap_metadata(conn, _REFUSALS, "[]")
+    conn.execute(delete(hook_refusals))
+    rows = [
+        {"job_id": new.job_id, "reason": new.reason.value, "data": _encode(new)} for new in refusals
+    ]
+    upsert_rows(conn, hook_refusals, rows)
+
+
+def _encode(value: object) -> str:
+    return msgspec.json.encode(value).decode()
 
 
 def _label_failures(refusals: Sequence[Refusal], reason: RefusalReason) -> list[Refusal]:

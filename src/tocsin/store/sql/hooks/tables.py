@@ -5,6 +5,7 @@ from sqlalchemy import (
     Column,
     Index,
     Table,
+    Text,
 )
 
 from tocsin.store.sql.common.columns import Id, Name, metadata
@@ -18,3 +19,13 @@ job_hooks = Table(
     sqlite_with_rowid=False,
 )
 Index("job_hooks_token", job_hooks.c.token_hash, unique=True)
+
+# See `Refusal`.
+hook_refusals = Table(
+    "hook_refusals",
+    metadata,
+    Column("job_id", Id, primary_key=True),
+    Column("reason", Name, primary_key=True),
+    Column("data", Text, nullable=False),
+    sqlite_with_rowid=False,
+)

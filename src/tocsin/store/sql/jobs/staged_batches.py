@@ -1,28 +1,28 @@
 """An atomic batch of jobs that would hold up the writes of other namespaces for too long.
 
-1. Short transactions stage the jobs as a text, which has no effect.
-2. One transaction makes every check, counts the jobs and marks the namespace. This is the commit.
-3. Short transactions move the jobs to their tables. Any node can continue with them, and the
-   mark keeps out the writes that could make them fail.
+1. Short transactions stage the jobs in sections, which have no effect.
+2. One transaction makes every check, counts the jobs and stores an operation. This is the commit.
+3. The operation moves the jobs to their tables, and keeps out the writes that could make that fail.
 """
 
+import secrets
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from graphlib import CycleError, TopologicalSorter
 
-from sqlalchemy import Connection, func
+from sqlalchemy import Connection, bindparam, delete, func, insert, select
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.dependencies.graph import cycle_error, parent_job_names, unknown_parent_error
 from tocsin.domain.errors import Conflict
+from tocsin.domain.instant import Millis
 from tocsin.store.port import IdempotentRequest, NewJob, StorageLimits
-from tocsin.store.port.documents import split_text
+from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost, write_cost
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.calendars.stale_copies import require_current_calendars
-from tocsin.store.sql.common import text_parts
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import (
@@ -34,11 +34,8 @@ from tocsin.store.sql.common.rows import (
     timer_row,
 )
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.jobs.batch_conflicts import PARENT_NAMES, ResolvedSection, resolve_conflicts
 from tocsin.store.sql.jobs.batch_lock import (
     find_unfinished_batch,
-    mark_finished,
-    mark_unfinished,
     require_no_unfinished_batch,
 )
 from tocsin.store.sql.jobs.bookkeeping import (
@@ -46,6 +43,12 @@ from tocsin.store.sql.jobs.bookkeeping import (
     insert_related_rows,
     reject_taken_names,
 )
+from tocsin.store.sql.jobs.names import HAS_NAME
+from tocsin.store.sql.jobs.tables import job_batch_sections
+from tocsin.store.sql.jobs.tables import jobs as job_table
+from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.operations.rows import finish_operation, lock_operation, save_operation
+from tocsin.store.sql.resources.legacy_texts import take_first_section
 from tocsin.store.sql.stats import counters
 
 SECTION_COST = MAX_WRITE_COST // 2
@@ -55,15 +58,28 @@ RESERVED = 1_500
 """The bytes that are staged for each job's other rows and index entries, so that a disk without
 room for them refuses the batch before its commit."""
 
+_PARENT_NAMES = {
+    SubjectKind.JOB: select(job_table.c.name).select_from(job_table).where(HAS_NAME),
+    SubjectKind.MONITOR: select(monitors.c.name).where(
+        monitors.c.namespace == bindparam("namespace"),
+        monitors.c.name.in_(bindparam("names", expanding=True)),
+    ),
+}
+_section = job_batch_sections.c
+_OF_BATCH = _section.batch == bindparam("key")
+_LOCK_FIRST = (
+    select(_section.number).where(_OF_BATCH).order_by(_section.number).limit(1).with_for_update()
+)
+_DELETE = delete(job_batch_sections).where(_OF_BATCH, _section.number == bindparam("first"))
+
 
 class StagedBatch:
     """The new jobs of one namespace, in sections, with parents ahead of their children."""
 
     def __init__(self, jobs: Sequence[NewJob]) -> None:
         self.namespace = jobs[0].job.namespace
-        self.key = text_parts.new_text_key(self.namespace)
+        self.key = f"{self.namespace}/{secrets.token_hex(16)}"
         self.sections = list(divide_by_cost(_parents_first(jobs), write_cost, SECTION_COST))
-        self.created_at = jobs[0].job.created_at
         self._jobs = jobs
         counted = ((new.job.status, len(new.text.encode()), self.namespace) for new in jobs)
         self._changes = counters.compute_deltas((), counted)
@@ -73,19 +89,19 @@ class StagedBatch:
         stored = named - own
         self._stored_parents = [
             (kind, names)
-            for kind in PARENT_NAMES
+            for kind in _PARENT_NAMES
             for names in sorted_chunks((name for of, name in stored if of is kind), 5_000)
         ]
 
-    def encode_sections(self) -> Iterator[list[str]]:
-        """Yield each section's parts. It has two lines for a job; the second is its definition."""
-        for section in self.sections:
-            lines: list[str] = []
-            for new in section:
-                job, spec = new.job, new.text
-                head = job.id, job.name, job.status, job.version, job.created_at, job.updated_at
-                lines += dump_json([head, new.timer and timer_row(new.timer)]).ljust(RESERVED), spec
-            yield split_text("\n".join(lines))
+    def stage(self, conn: Connection, number: int) -> None:
+        """Store a section. It has two lines for a job; the second is its definition."""
+        lines: list[str] = []
+        for new in self.sections[number]:
+            job = new.job
+            head = job.id, job.name, job.status, job.version, job.created_at, job.updated_at
+            lines += dump_json([head, new.timer and timer_row(new.timer)]).ljust(RESERVED), new.text
+        row = {"batch": self.key, "number": number, "created_at": self._jobs[0].job.created_at}
+        conn.execute(insert(job_batch_sections), row | {"jobs": "\n".join(lines)})
 
     def commit(
         self,
@@ -100,14 +116,17 @@ class StagedBatch:
             return taken
         store_request(conn, request)
         require_no_unfinished_batch(tx, self.namespace, shared=False)
-        text_parts.require_first_section(conn, self.key)
+        if conn.scalar(_LOCK_FIRST, {"key": self.key}) != 0:  # It was taken for abandoned.
+            raise Conflict("saving took too long; nothing was changed; try again", code="contended")
         reject_taken_names(conn, jobs)
         added = Counter({self.namespace: len(jobs)})
         if over := capacity_error(conn, tx.statements, limits, added=added, growth=self.size):
             raise over
         require_current_calendars(conn, ((self.namespace, new.job.spec.schedule) for new in jobs))
         self._require_parents(conn)
-        mark_unfinished(conn, self.namespace, self.key)
+        save_operation(
+            conn, Operation(OperationKind.JOB_BATCH, self.namespace, self.namespace, self.key)
+        )
         tx.statements.add_to_counters(conn, self._changes)
         write_audit(tx, audit, [self.namespace])
         return None
@@ -116,7 +135,7 @@ class StagedBatch:
         missing: set[tuple[SubjectKind, str]] = set()
         for kind, names in self._stored_parents:
             # There may be 20 for each job, and counting is much faster than fetching them.
-            query, values = PARENT_NAMES[kind], {"namespace": self.namespace, "names": names}
+            query, values = _PARENT_NAMES[kind], {"namespace": self.namespace, "names": names}
             if conn.scalar(query.with_only_columns(func.count()), values) != len(names):
                 found = set(conn.scalars(query, values))
                 missing.update((kind, name) for name in names if name not in found)
@@ -133,25 +152,47 @@ def insert_next_section(tx: Transaction, namespace: str, known: StagedBatch | No
     ``known`` is the caller's own batch, which need not be decoded.
     """
     conn = tx.conn
-    if (key := find_unfinished_batch(conn, namespace, lock=True)) is None:
+    batch = find_unfinished_batch(conn, namespace)
+    if batch is None or (batch := lock_operation(conn, batch)) is None:
         return False
-    if (number := text_parts.find_first_section(conn, key)) is None:
-        mark_finished(conn, namespace)
+    # Deleted first, so that the jobs reuse its pages.
+    if not (section := _take_section(conn, batch, known)):
+        finish_operation(conn, batch)
         return False
-    if known is not None and known.key == key:
-        section = ResolvedSection(known.sections[number])
-    else:
-        text = "".join(text_parts.read_parts(conn, key, number))
-        section = resolve_conflicts(conn, _decode_section(text, namespace))
-    text_parts.delete_section(conn, key, number)  # First, so that the jobs reuse its pages.
-    rows = [job_row(new.job, new.written) for new in section.jobs]
-    if rows and not tx.statements.insert_jobs(conn, rows):
-        raise Conflict(f"a name of the batch {key} is taken; try again", code="contended")
-    insert_related_rows(tx, section.jobs)
-    if section.counter_changes:
-        tx.statements.add_to_counters(conn, section.counter_changes)
-    write_audit(tx, section.audit, [namespace])
+    if not tx.statements.insert_jobs(conn, [job_row(new.job, new.written) for new in section]):
+        raise Conflict(f"a name of the batch {batch.state} is taken; try again", code="contended")
+    insert_related_rows(tx, section)
     return True
+
+
+def list_staged_batches(conn: Connection, before: Millis) -> Sequence[str]:
+    """Return the keys of the batches that were staged before a time."""
+    return conn.scalars(select(_section.batch).where(_section.created_at < before).distinct()).all()
+
+
+def discard_section(conn: Connection, key: str) -> bool:
+    """Delete a section of a batch that is not committed; return whether there was one."""
+    first = conn.scalar(_LOCK_FIRST, {"key": key})  # This waits for a commit in progress.
+    committed = find_unfinished_batch(conn, key.rpartition("/")[0])
+    if first is None or (committed and committed.state == key):
+        return False
+    conn.execute(_DELETE, {"key": key, "first": first})
+    return True
+
+
+def _take_section(
+    conn: Connection, batch: Operation, known: StagedBatch | None
+) -> Sequence[NewJob]:
+    key = batch.state
+    first: int | None = conn.scalar(_LOCK_FIRST, {"key": key})
+    if first is None:
+        text = take_first_section(conn, key)
+    elif known is not None and known.key == key:
+        conn.execute(_DELETE, {"key": key, "first": first})
+        return known.sections[first]
+    else:
+        text = conn.scalar(_DELETE.returning(_section.jobs), {"key": key, "first": first})
+    return () if text is None else _decode_section(text, batch.namespace)
 
 
 def _decode_section(text: str, namespace: str) -> list[NewJob]:

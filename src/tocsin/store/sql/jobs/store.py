@@ -76,7 +76,6 @@ from tocsin.store.sql.executions.job_changes import (
     begin_revision,
     continue_revision,
     has_revision,
-    list_revisions,
 )
 from tocsin.store.sql.executions.since_windows import revise_windows
 from tocsin.store.sql.executions.unfinished import READ_JOB, last_planned_fire
@@ -330,8 +329,6 @@ class SqlJobs(SqlLargeWrites, JobStore):
         return ended
 
     change_job = write_transaction(_change_job)
-
-    list_unfinished_changes = read_method(list_revisions)
 
     @override
     async def continue_change(self, job_id: str, *, now: Millis) -> Sequence[Execution] | None:

@@ -127,3 +127,13 @@ Index(
 )
 # For lists of jobs by their next fire.
 Index("timers_fire", timers.c.fire_at, timers.c.job_id)
+
+# The jobs of a large batch that have yet to be inserted: see `staged_batches`.
+job_batch_sections = Table(
+    "job_batch_sections",
+    metadata,
+    Column("batch", Name, primary_key=True),
+    Column("number", Integer, primary_key=True, autoincrement=False),
+    Column("created_at", BigInteger, nullable=False),
+    Column("jobs", Text, nullable=False),
+)

@@ -24,14 +24,12 @@ from tocsin.store.sql.backfills.tables import RUNNING, backfills
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_waits
-from tocsin.store.sql.dependencies.work import HAS_UNFINISHED_WORK
-from tocsin.store.sql.executions.job_changes import HAS_UNFINISHED_REVISION
 from tocsin.store.sql.executions.tables import CLAIMED, executions
-from tocsin.store.sql.jobs.batch_lock import HAS_UNFINISHED_BATCH
 from tocsin.store.sql.jobs.tables import TIMED_PAUSE, jobs
 from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED, monitors, watches
 from tocsin.store.sql.nodes.formats import STORED_FORMAT
 from tocsin.store.sql.nodes.tables import nodes
+from tocsin.store.sql.operations.rows import HAS_OPERATIONS
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.secrets.tables import secrets
 
@@ -67,9 +65,7 @@ _ALL = NEXT_ALARM.add_columns(
     _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
     exists().where(documents.c.kind == DocumentKind.SOURCE.value).label("sources"),
     STORED_FORMAT.scalar_subquery().label("format"),
-    HAS_UNFINISHED_BATCH.label("batches"),
-    HAS_UNFINISHED_REVISION.label("changes"),
-    HAS_UNFINISHED_WORK.label("marks"),
+    HAS_OPERATIONS.label("operations"),
     select(func.count()).select_from(nodes).scalar_subquery().label("nodes"),
     *(
         select(pick(table.c.namespace)).where(text("namespace >= ''")).scalar_subquery()
@@ -100,7 +96,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         outbox_at=outbox_at,
         sweep_at=None if found.sweep is None else int(found.sweep),
         deferred_at=found.deferred,
-        dependencies_at=now if found.marks or found.stale is not None else found.wait,
+        dependencies_at=now if found.stale is not None else found.wait,
         resume_at=found.resume,
         backfill_at=found.backfill,
         lease_end_at=lease_end_at,
@@ -109,8 +105,7 @@ def load_pending_work(conn: Connection, now: Millis, *, key: str) -> PendingWork
         has_several_namespaces=len(set(found[-4:]) - {None}) > 1,
         orphans=owner is not None
         and not set(conn.scalars(_LIVING)).issuperset(list_claim_owners(conn)),
-        unfinished_batches=bool(found.batches),
-        unfinished_changes=bool(found.changes),
+        operations=bool(found.operations),
         documents=int(doc_sum or 0),
         secrets=int(secret_sum or 0),
         boards=bool(boards),

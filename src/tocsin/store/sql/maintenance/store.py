@@ -8,6 +8,7 @@ from typing_extensions import override
 
 from tocsin.domain.claims.misfire_and_overlap import Timer
 from tocsin.domain.executions.retention import Retention
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import Millis
 from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.store.port import MaintenanceStore, Stats
@@ -31,12 +32,14 @@ from tocsin.store.sql.executions.success_gaps import find_gap, list_gap_candidat
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE
 from tocsin.store.sql.jobs.finishing import count_as_active, count_finishing_jobs
 from tocsin.store.sql.maintenance.job_retention import trim_job_histories
+from tocsin.store.sql.maintenance.legacy_state import move_legacy_state
 from tocsin.store.sql.maintenance.pending_work import load_pending_work
 from tocsin.store.sql.maintenance.retention import (
     delete_history,
     find_deleted_successes,
     load_successes_since,
 )
+from tocsin.store.sql.nodes.formats import load_format
 from tocsin.store.sql.stats import counters
 from tocsin.store.sql.stats.queries import (
     count_executions,
@@ -51,6 +54,8 @@ PING = "ping"
 
 class SqlMaintenance(StoreBase, MaintenanceStore):
     """The SQL implementation of ``MaintenanceStore``."""
+
+    _has_legacy_state = True
 
     _only_leader_claims = False
 
@@ -144,6 +149,9 @@ class SqlMaintenance(StoreBase, MaintenanceStore):
 
     @override
     async def reorganize(self) -> bool:
+        if self._has_legacy_state and await self._db.read(load_format) >= FORMAT:
+            self._has_legacy_state = await self._db.write(move_legacy_state, "bulk")
+            return self._has_legacy_state
         return False
 
     @override

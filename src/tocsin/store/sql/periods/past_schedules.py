@@ -1,49 +1,85 @@
-"""The earlier schedules of jobs: see ``domain.periods.starts``.
+"""The earlier schedules of jobs: see ``domain.periods.starts``."""
 
-Each job has one metadata key, with a line of JSON for each schedule.
-"""
-
-from collections.abc import Iterable
+from collections.abc import Collection
 from contextlib import suppress
 
-from sqlalchemy import Connection, delete
+from sqlalchemy import Connection, bindparam, delete, select
 
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.schedule import Schedule, schedule_from_json
-from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata
+from tocsin.store.sql.common.metadata_keys import get_metadata, has_prefix, swap_metadata
 from tocsin.store.sql.common.rows import UNREADABLE, dump_json, load_json
 from tocsin.store.sql.common.tables import facts
+from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.nodes.formats import load_format
+from tocsin.store.sql.periods.tables import past_schedules
 
-MAX_SIZE = 32_000
-"""The characters of a job's schedules before the last: about 200 without a calendar."""
+MAX_SCHEDULES = 200
+"""How many a job keeps."""
 
-_PREFIX = "past_schedules/"
+_LEGACY = "past_schedules/"
+"""In format 5, each job has one metadata key, with a line of JSON for each schedule."""
+
+past = past_schedules.c
+_OF_JOB = past.job_id == bindparam("of")
+_LOAD = select(past.replaced_at, past.schedule).where(_OF_JOB)
+_NEWEST_FIRST = select(past.replaced_at).where(_OF_JOB).order_by(past.replaced_at.desc())
+_TRIM = delete(past_schedules).where(
+    _OF_JOB, past.replaced_at.in_(_NEWEST_FIRST.offset(bindparam("keep")))
+)
 
 
 def add_past_schedule(conn: Connection, job: Job, old: Schedule, now: Millis) -> None:
     """Record the repeating schedule that an edit replaces. The caller has locked the job."""
     if old == job.spec.schedule or old.is_once:
         return
-    stored = get_metadata(conn, _PREFIX + job.id)
-    kept = stored or ""
-    if len(kept) > MAX_SIZE:
-        kept = kept[-MAX_SIZE:].partition("\n")[2]
-    line = dump_json([now, old.to_stored_json()])
-    set_metadata(conn, _PREFIX + job.id, f"{kept}{line}\n", if_value=stored)
+    if load_format(conn) < FORMAT:
+        lines = get_metadata(conn, _LEGACY + job.id, lock=True) or ""
+        swap_metadata(conn, _LEGACY + job.id, f"{lines}{dump_json([now, old.to_stored_json()])}\n")
+    else:
+        _insert(conn, job.id, {now: dump_json(old.to_stored_json())})
+        conn.execute(_TRIM, {"of": job.id, "keep": MAX_SCHEDULES})
 
 
 def load_past_schedules(conn: Connection, job_id: str) -> list[PastSchedule]:
     """Implement ``PeriodReader.list_past_schedules``."""
+    texts = _parse_lines(get_metadata(conn, _LEGACY + job_id) or "")
+    texts.update(conn.execute(_LOAD, {"of": job_id}).all())
     found = []
-    for line in (get_metadata(conn, _PREFIX + job_id) or "").split("\n")[:-1]:
+    for replaced_at, text in sorted(texts.items()):
         with suppress(*UNREADABLE):  # It must not fail the claims of other jobs.
-            until, data = load_json(line)
-            found.append(PastSchedule(until, schedule_from_json(data)))
+            found.append(PastSchedule(replaced_at, schedule_from_json(load_json(text))))
     return found
 
 
-def delete_past_schedules(conn: Connection, job_ids: Iterable[str]) -> None:
+def delete_past_schedules(conn: Connection, job_ids: Collection[str]) -> None:
     """Forget the schedules of jobs that are purged."""
-    conn.execute(delete(facts).where(facts.c.name.in_([_PREFIX + one for one in job_ids])))
+    conn.execute(delete(facts).where(facts.c.name.in_([_LEGACY + job_id for job_id in job_ids])))
+    conn.execute(delete(past_schedules).where(past.job_id.in_(job_ids)))
+
+
+def move_past_schedules(conn: Connection) -> bool:
+    """Move some of those that format 5 has stored; return whether there were any."""
+    keys = select(facts.c.name).where(has_prefix(_LEGACY)).limit(100)
+    rows = conn.execute(delete(facts).where(facts.c.name.in_(keys)).returning(facts)).all()
+    for key, lines in rows:
+        _insert(conn, key.removeprefix(_LEGACY), _parse_lines(lines))
+    return bool(rows)
+
+
+def _insert(conn: Connection, job_id: str, texts: dict[Millis, str]) -> None:
+    """Of two schedules that were replaced at one instant, only the first has ever applied."""
+    rows = [{"job_id": job_id, "replaced_at": at, "schedule": text} for at, text in texts.items()]
+    insert_new_rows(conn, past_schedules, rows)
+
+
+def _parse_lines(lines: str) -> dict[Millis, str]:
+    texts: dict[Millis, str] = {}
+    for line in lines.split("\n")[:-1]:
+        with suppress(*UNREADABLE):
+            replaced_at, schedule = load_json(line)
+            texts.setdefault(replaced_at, dump_json(schedule))
+    return texts

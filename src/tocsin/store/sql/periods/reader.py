@@ -27,7 +27,11 @@ from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks, list_child_ids
 from tocsin.store.sql.dependencies.parent_results import MonitorResults, has_stored_result
-from tocsin.store.sql.dependencies.start_marks import StartMark, has_any_mark, list_marks
+from tocsin.store.sql.dependencies.unfinished_starts import (
+    Start,
+    has_unfinished_start,
+    list_unfinished_starts,
+)
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.trigger_bodies import read_body
 from tocsin.store.sql.jobs.cache import JobCache
@@ -58,12 +62,12 @@ class SqlPeriodReader(PeriodReader):
     """Reads each fact once, so take a new reader after a write or a wait for a lock."""
 
     def __init__(
-        self, conn: Connection, cache: JobCache, now: Millis, *, marks: bool = True
+        self, conn: Connection, cache: JobCache, now: Millis, *, unstarted: bool = True
     ) -> None:
-        """Without ``marks``, a period does not count as in progress before its run exists."""
+        """Without ``unstarted``, a period does not count as in progress before its run exists."""
         self.now = now
-        self._reads_marks = marks
-        self._marks: dict[str, Sequence[StartMark]] = {}
+        self._reads_starts = unstarted
+        self._starts: dict[str, Sequence[Start]] = {}
         self._conn = conn
         self._links = ParentLinks(conn, cache)
         self._sources = SourceLookup(conn)
@@ -109,7 +113,7 @@ class SqlPeriodReader(PeriodReader):
     def find_keys(
         self, job: Job, first: Millis, last: Millis, *, limit: int, unsettled: bool = False
     ) -> KeyPage:
-        # First, because another transaction may create the runs and remove their mark.
+        # First, because another transaction may create the runs and finish the operation.
         unstarted = self._list_unstarted(job)
         runs, first = load_newest_runs(
             self._conn, job.id, first, last, limit=limit, unsettled=unsettled
@@ -125,11 +129,11 @@ class SqlPeriodReader(PeriodReader):
     def _list_unstarted(self, job: Job) -> list[PeriodKey]:
         """Return the periods whose success of a job's first parent has yet to reach the job."""
         is_follower = job.spec.after and job.spec.schedule.is_on_demand and job.status in CAN_RUN
-        if not (is_follower and self._has_marks and (parents := self.list_parents(job))):
+        if not (is_follower and self._has_starts and (parents := self.list_parents(job))):
             return []
-        if (parent_id := parents[0].id) not in self._marks:
-            self._marks[parent_id] = list_marks(self._conn, parent_id)
-        return [mark.success.key for mark in self._marks[parent_id] if mark.will_start(job.id)]
+        if (parent_id := parents[0].id) not in self._starts:
+            self._starts[parent_id] = list_unfinished_starts(self._conn, parent_id)
+        return [start.success.key for start in self._starts[parent_id] if start.will_start(job.id)]
 
     @override
     def load_execution(self, execution_id: str) -> Execution | None:
@@ -238,8 +242,8 @@ class SqlPeriodReader(PeriodReader):
         return self._has_caught_up
 
     @cached_property
-    def _has_marks(self) -> bool:
-        return self._reads_marks and has_any_mark(self._conn)
+    def _has_starts(self) -> bool:
+        return self._reads_starts and has_unfinished_start(self._conn)
 
     @cached_property
     def _outages(self) -> Sequence[Outage]:

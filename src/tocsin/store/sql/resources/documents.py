@@ -1,7 +1,6 @@
 """The SQL implementation of ``DocumentStore``."""
 
-from collections.abc import AsyncIterator, Sequence
-from contextlib import asynccontextmanager
+from collections.abc import Sequence
 
 from sqlalchemy import Connection, delete
 from typing_extensions import override
@@ -12,10 +11,10 @@ from tocsin.store.port.documents import (
     Document,
     DocumentKind,
     DocumentStore,
-    EncodedJson,
     ResourceUser,
 )
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.incidents import request_incident_review
 from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
 from tocsin.store.sql.alerts.policies import load_documents
@@ -23,25 +22,17 @@ from tocsin.store.sql.calendars.edits import SqlCalendarEdits
 from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
-from tocsin.store.sql.common import text_parts
 from tocsin.store.sql.common.base import read_method, write_transaction
 from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.pools.tables import pool_buckets, pool_states
 from tocsin.store.sql.reliability.digests import discard_digest_message
-from tocsin.store.sql.resources.large_documents import (
-    encode_reference,
-    list_text_keys,
-    measure_documents,
-)
 from tocsin.store.sql.resources.lookup import get_document, index_documents
-from tocsin.store.sql.resources.rows import delete_row, put_row, request_incident_review
+from tocsin.store.sql.resources.owner_records import delete_record, measure_documents, put_owner
+from tocsin.store.sql.resources.rows import delete_row, put_row
 from tocsin.store.sql.resources.users import (
     load_users,
 )
-
-PARTS_PER_TRANSACTION = 16
-"""A longer record of an owner is staged."""
 
 
 class SqlDocuments(SqlCalendarEdits, DocumentStore):
@@ -67,14 +58,7 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
     ) -> bool:
         if document.kind is DocumentKind.CALENDAR:
             return await self._put_calendar(document, if_version, audit)
-        async with self._replacing_text(document.kind, document.namespace, document.name):
-            record, size = document.data, PARTS_PER_TRANSACTION
-            if not (isinstance(record, EncodedJson) and len(parts := record.parts) > size):
-                return await self._put_row(document, None, if_version, audit)
-            key = text_parts.new_text_key(document.namespace)
-            sections = (parts[start : start + size] for start in range(0, len(parts), size))
-            async with self._staged_text(key, sections, document.updated_at):
-                return await self._put_row(document, key, if_version, audit)
+        return await self._put_row(document, if_version, audit)
 
     @override
     async def delete_document(
@@ -82,39 +66,18 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
     ) -> bool:
         if kind is DocumentKind.CALENDAR:
             return await self._delete_calendar(namespace, name, audit)
-        async with self._replacing_text(kind, namespace, name):
-            return await self._delete_row(kind, namespace, name, audit)
-
-    @asynccontextmanager
-    async def _replacing_text(
-        self, kind: DocumentKind, namespace: str, name: str
-    ) -> AsyncIterator[None]:
-        """Delete the parts of a document after a block that has replaced or deleted it."""
-        keys = []
-        if kind is DocumentKind.OWNER:
-            keys = await self._db.read(lambda conn: list_text_keys(conn, namespace, name))
-        yield
-        for key in keys:
-            await self._delete_unused_text(key)
+        return await self._delete_row(kind, namespace, name, audit)
 
     @write_transaction
     def _put_row(
         self,
         tx: Transaction,
         document: Document,
-        text_key: str | None,
         if_version: int | None,
         audit: Sequence[AuditEntry],
     ) -> bool:
         conn = tx.conn
         data = document.data
-        if not isinstance(data, EncodedJson):
-            text = dump_json(dict(data))
-        elif text_key is None:
-            text = data.text
-        else:
-            text_parts.require_first_section(conn, text_key)
-            text = encode_reference(text_key, data)
         is_channel = document.kind is DocumentKind.CHANNEL
         moved = is_channel and _destination_changed(conn, document)
         if (
@@ -123,7 +86,10 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
             and "calendar" in recurring
         ):
             require_current_calendars(conn, [(document.namespace, schedule_from_json(recurring))])
-        stored = put_row(conn, document, text, if_version)
+        if document.kind is DocumentKind.OWNER:
+            stored = put_owner(conn, document, if_version)
+        else:
+            stored = put_row(conn, document, dump_json(dict(data)), if_version)
         if stored:
             request_incident_review(tx, document.namespace)
             if document.kind is DocumentKind.DIGEST:
@@ -150,6 +116,8 @@ class SqlDocuments(SqlCalendarEdits, DocumentStore):
             request_incident_review(tx, namespace)
             if kind is DocumentKind.CHANNEL:
                 delete_channel_state(conn, namespace, name)
+            if kind is DocumentKind.OWNER:
+                delete_record(conn, namespace, name)
             if kind is DocumentKind.POOL:
                 for table in (pool_buckets, pool_states):
                     conn.execute(delete(table).filter_by(namespace=namespace, pool=name))

@@ -27,3 +27,12 @@ documents = Table(
     Column("sealed", Text),
     sqlite_with_rowid=False,
 )
+
+# With row ids, because SQLite otherwise reads all of each row that a search passes.
+owner_records = Table(
+    "owner_records",
+    metadata,
+    Column("namespace", Name, primary_key=True),
+    Column("owner", Name, primary_key=True),
+    Column("data", Text, nullable=False),
+)

@@ -1,0 +1,80 @@
+"""The data of owners' documents, which can have 64 MB and so has its own table."""
+
+from typing import Any
+
+from sqlalchemy import ColumnElement, Connection, delete, func, select, update
+
+from tocsin.domain.formats import FORMAT
+from tocsin.store.port.documents import Document, DocumentKind, EncodedJson
+from tocsin.store.sql.common.rows import dump_json, load_json, sanitize_text
+from tocsin.store.sql.nodes.formats import load_format
+from tocsin.store.sql.resources.legacy_texts import read_text
+from tocsin.store.sql.resources.rows import put_row
+from tocsin.store.sql.resources.tables import documents, owner_records
+
+_STORED_APART = '{"length":'
+_STORED_IN_PARTS = '{"text_key":'
+"""How the data in ``documents`` begins if it only refers to a record; the second in format 5."""
+
+
+def put_owner(conn: Connection, owner: Document, if_version: int | None) -> bool:
+    """Like ``put_row``, for an owner."""
+    data = owner.data
+    text = data.text if isinstance(data, EncodedJson) else dump_json(dict(data))
+    if load_format(conn) < FORMAT:
+        return put_row(conn, owner, text, if_version)
+    if stored := put_row(conn, owner, _encode_reference(text), if_version):
+        _store_record(conn, owner.namespace, owner.name, text)
+    return stored
+
+
+def delete_record(conn: Connection, namespace: str, name: str) -> None:
+    """Delete the record of an owner whose document is locked."""
+    conn.execute(delete(owner_records).filter_by(namespace=namespace, owner=name))
+
+
+def load_record(conn: Connection, row: Any) -> EncodedJson:
+    """Return the record that a row of ``documents`` holds or refers to."""
+    if row.data.startswith(_STORED_APART):
+        query = select(owner_records.c.data).filter_by(namespace=row.namespace, owner=row.name)
+        return EncodedJson(conn.execute(query).scalar_one())
+    if row.data.startswith(_STORED_IN_PARTS):
+        return EncodedJson(read_text(conn, load_json(row.data)["text_key"]))
+    return EncodedJson(row.data)
+
+
+def measure_documents(conn: Connection, namespace: str | None, *kinds: DocumentKind) -> int:
+    """Implement ``DocumentStore.measure_documents``."""
+    selected: list[ColumnElement[bool]] = [documents.c.kind.in_([kind.value for kind in kinds])]
+    if namespace is not None:
+        selected.append(documents.c.namespace == sanitize_text(namespace))
+    in_rows = conn.scalar(select(func.sum(func.length(documents.c.data))).where(*selected))
+    refers = _is_owner_with(_STORED_APART) | _is_owner_with(_STORED_IN_PARTS)
+    references = conn.scalars(select(documents.c.data).where(*selected, refers))
+    return int(in_rows or 0) + sum(int(load_json(data)["length"]) for data in references)
+
+
+def move_owner_record(conn: Connection) -> bool:
+    """Move a record that format 5 has stored in parts; return whether there was one."""
+    query = select(documents).where(_is_owner_with(_STORED_IN_PARTS)).limit(1).with_for_update()
+    if (row := conn.execute(query).first()) is None:
+        return False
+    text = load_record(conn, row).text
+    owner = update(documents).filter_by(kind=row.kind, namespace=row.namespace, name=row.name)
+    conn.execute(owner.values(data=_encode_reference(text)))
+    _store_record(conn, row.namespace, row.name, text)
+    return True
+
+
+def _store_record(conn: Connection, namespace: str, name: str, text: str) -> None:
+    delete_record(conn, namespace, name)
+    conn.execute(owner_records.insert(), {"namespace": namespace, "owner": name, "data": text})
+
+
+def _encode_reference(text: str) -> str:
+    return dump_json({"length": len(text)})
+
+
+def _is_owner_with(start: str) -> ColumnElement[bool]:
+    is_owner = documents.c.kind == DocumentKind.OWNER.value
+    return is_owner & (func.substr(documents.c.data, 1, len(start)) == start)
