@@ -1,4 +1,4 @@
-"""Every kind of operation, and the apply of a file, is interrupted after each of its transactions."""
+"""Every kind of operation, and the apply of a file, is interrupted after each transaction."""
 
 import pytest
 
@@ -143,7 +143,7 @@ APPLIED = {"alerts": False, "db": True, "feed": True, "kept": False, "load": Tru
 async def list_paused(api):
     """Return whether each resource is paused, by name."""
     return {
-        item["name"]: "paused" in (item.get("status"), item.get("health"))
+        item["name"]: item.get("paused") or "paused" in (item.get("status"), item.get("health"))
         for section in FILE
         for item in await items(api, f"{API}/{section}")
     }

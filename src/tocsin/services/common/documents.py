@@ -13,6 +13,7 @@ from tocsin.domain.errors import CapacityExceeded, Conflict, InvalidInput, NotFo
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import mask_sensitive
+from tocsin.services.common.creation import UNPLANNED, Creation
 from tocsin.services.common.if_match import MAX_ATTEMPTS, VersionCondition, require_version
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import require_format
@@ -115,6 +116,7 @@ class DocumentService(AuditedService[StoreT_co], ABC):
         *,
         only_new: bool = False,
         match: VersionCondition | None = None,
+        creation: Creation = UNPLANNED,
     ) -> tuple[Document, bool]:
         """Create or replace a configuration document; return it and whether it is new.
 
@@ -144,7 +146,7 @@ class DocumentService(AuditedService[StoreT_co], ABC):
                 namespace=self._scope.namespace,
                 name=name,
                 version=1 if before is None else before.version + 1,
-                created_at=now if before is None else before.created_at,
+                created_at=before.created_at if before else creation.time or now,
                 updated_at=now,
                 enabled=content.enabled,
                 data=content.data,
@@ -163,13 +165,20 @@ class DocumentService(AuditedService[StoreT_co], ABC):
             action = "create" if before is None else "update"
             indirect = () if before is None else await self._review_users(before, after)
             audit = [await self._audit_entry(action, before, after), *indirect]
-            stored = await self._store.put_document(
-                after, if_version=None if before is None else before.version, audit=audit
-            )
+            if before is None:
+                stored = await self._add(after, audit, paused=creation.paused)
+            else:
+                stored = await self._store.put_document(
+                    after, if_version=before.version, audit=audit
+                )
             if stored:
                 await self._after_save()
                 return after, before is None
         raise Conflict(f"{name!r} is being edited concurrently; try again")
+
+    async def _add(self, new: Document, audit: Sequence[AuditEntry], *, paused: bool) -> bool:  # noqa: ARG002
+        """Store a document unless its name is taken. Only a pool can be paused."""
+        return await self._store.put_document(new, if_version=None, audit=audit)
 
     async def _count(self) -> int:
         return len(await self._store.index_documents(self._scope.namespace, self.kind))

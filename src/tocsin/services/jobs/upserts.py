@@ -1,7 +1,7 @@
 """Bulk creation or replacement of jobs by name."""
 
 import asyncio
-from collections.abc import Container, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from enum import StrEnum
 from operator import itemgetter
@@ -10,8 +10,10 @@ from typing import Annotated, Any, Required, TypeAlias
 from pydantic import Field, with_config
 from typing_extensions import TypedDict
 
+from tocsin.domain.claims.misfire_and_overlap import build_timer
 from tocsin.domain.errors import CapacityExceeded, Conflict, Forbidden, InvalidInput, NotFound
 from tocsin.domain.jobs.model import Job, JobStatus, same_json
+from tocsin.services.common.creation import Creation
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.validation import STRICT, require_object
@@ -85,12 +87,16 @@ class JobUpserter:
         self._generations: dict[str, int] = {}
 
     async def put(
-        self, items: Sequence[object], *, conditions: bool = True, paused: Container[str] = ()
+        self,
+        items: Sequence[object],
+        *,
+        conditions: bool = True,
+        creations: Mapping[str, Creation] = {},
     ) -> Sequence[Outcome]:
         """Create or replace each job, and return the results in order.
 
         With ``conditions``, ``if_version`` is the required version; 0 means that the job must not
-        exist. New jobs whose names are in ``paused`` are created paused. Parents are saved first.
+        exist. ``creations`` is by name. Parents are saved first.
         """
         groups, cycles = await sort_parents_first(items)
         outcomes: dict[int, Outcome] = dict(cycles)
@@ -99,12 +105,18 @@ class JobUpserter:
         sizes = await self._jobs.measure(names)
         for group in groups:
             for part in divide_by_cost(group, lambda at: sizes.get(names[at], 0), LOADED_BYTES):
-                saved = await self._put_group([items[at] for at in part], seen, conditions, paused)
+                saved = await self._put_group(
+                    [items[at] for at in part], seen, conditions, creations
+                )
                 outcomes.update(zip(part, saved, strict=True))
         return [outcomes[index] for index in range(len(items))]
 
     async def _put_group(
-        self, items: Sequence[object], seen: set[str], conditions: bool, paused: Container[str]
+        self,
+        items: Sequence[object],
+        seen: set[str],
+        conditions: bool,
+        creations: Mapping[str, Creation],
     ) -> Sequence[Outcome]:
         existing = await self._jobs.find_by_refs(
             [name for name in map(_item_name, items) if name is not None]
@@ -139,7 +151,7 @@ class JobUpserter:
                     outcomes[index] = outcome.without_frames()
                 elif outcome is not None:
                     raise outcome
-        outcomes |= await self._create_new_jobs(sorted(new, key=itemgetter(0)), paused)
+        outcomes |= await self._create_new_jobs(sorted(new, key=itemgetter(0)), creations)
         return [outcomes[index] for index in range(len(items))]
 
     async def _is_unchanged(self, job: Job, name: str, data: dict[str, Any]) -> bool:
@@ -157,7 +169,7 @@ class JobUpserter:
         return _replacement_result(before, saved.view.job)
 
     async def _create_new_jobs(
-        self, numbered: Sequence[tuple[int, dict[str, Any]]], paused: Container[str]
+        self, numbered: Sequence[tuple[int, dict[str, Any]]], creations: Mapping[str, Creation]
     ) -> dict[int, Outcome]:
         """Create jobs in few transactions, or one by one if another request took a job's name."""
         stream = self._jobs.stream()
@@ -165,7 +177,7 @@ class JobUpserter:
         for start in range(0, len(numbered), BATCH_SLICE):
             lines += await stream.validate(numbered[start : start + BATCH_SLICE], self._generations)
             await asyncio.sleep(0)
-        stored = await stream.store([_pause_if_named(line, paused) for line in lines])
+        stored = await stream.store([_apply_creation(line, creations) for line in lines])
         outcomes: dict[int, Outcome] = {}
         for (index, data), outcome in zip(numbered, stored, strict=True):
             if isinstance(outcome, NewJob):
@@ -183,12 +195,15 @@ class JobUpserter:
         return outcomes
 
 
-def _pause_if_named(line: StreamLine, names: Container[str]) -> StreamLine:
+def _apply_creation(line: StreamLine, creations: Mapping[str, Creation]) -> StreamLine:
     new = line.checked
-    if not isinstance(new, NewJob) or new.job.name not in names:
+    if not isinstance(new, NewJob) or (creation := creations.get(new.job.name)) is None:
         return line
-    job = replace(new.job, status=JobStatus.PAUSED)
-    return replace(line, checked=replace(new, job=job, timer=None))
+    job = replace(new.job, id=creation.id or new.job.id)
+    timer = new.timer and build_timer(job.id, job.spec, new.timer.fire_at)
+    if creation.paused:
+        job, timer = replace(job, status=JobStatus.PAUSED), None
+    return replace(line, checked=replace(new, job=job, timer=timer))
 
 
 def _item_name(item: object) -> str | None:

@@ -11,13 +11,14 @@ from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.codec import monitor_spec_to_json
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin
-from tocsin.domain.monitors.pauses_and_edits import apply_edit, initial_state
+from tocsin.domain.monitors.pauses_and_edits import apply_edit, initial_state, pause
 from tocsin.domain.monitors.state import MonitorUpdate
 from tocsin.domain.schedule.open_days import OpenDays
 from tocsin.services.access.retired_keys import is_key_retired
 from tocsin.services.calendars.lookup import load_calendars, with_calendar
+from tocsin.services.common.creation import UNPLANNED, Creation
 from tocsin.services.common.if_match import VersionCondition, require_version
-from tocsin.services.common.masking import masked_definition
+from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import require_object
 from tocsin.services.jobs.dependencies import ParentFinder
@@ -74,6 +75,7 @@ class MonitorService(MonitorControls):
         data: object,
         *,
         match: VersionCondition | None = None,
+        creation: Creation = UNPLANNED,
     ) -> SavedMonitor:
         """Create or replace a monitor."""
         found = await self.find(ref)
@@ -85,7 +87,7 @@ class MonitorService(MonitorControls):
             definition = read_monitor(data, now=now)
             if definition.name != ref:
                 raise InvalidInput.of("name", f"differs from the name in the path, {ref!r}")
-            added = await self._add_monitor(definition, now, MonitorOrigin.PERSON, None)
+            added = await self._add_monitor(definition, now, MonitorOrigin.PERSON, None, creation)
             return SavedMonitor(view=added, created=True)
         decide = partial(self._plan_replacement, data, await self._calendars_for(data))
         after = await self._apply_change(ref, decide, "monitor.update", match)
@@ -203,6 +205,7 @@ class MonitorService(MonitorControls):
         now: Millis,
         origin: MonitorOrigin,
         scheduler_id: str | None,
+        creation: Creation = UNPLANNED,
     ) -> MonitorWithState:
         spec = definition.spec
         self._scope.require_tag(spec.tags)
@@ -210,7 +213,7 @@ class MonitorService(MonitorControls):
             schedule = await with_calendar(self._store, self._scope.namespace, spec.schedule, now)
             spec = replace(spec, schedule=schedule)
         monitor = Monitor(
-            id=self._new_id(),
+            id=creation.id or self._new_id(),
             namespace=self._scope.namespace,
             name=definition.name,
             spec=spec,
@@ -229,5 +232,13 @@ class MonitorService(MonitorControls):
         entry = self._audit_entry(
             "monitor.create", monitor, None, masked_definition(audit_fields(current))
         )
-        await self._store.add_monitor(current, limit=self._max_monitors, audit=[entry])
+        audit, step = [entry], MonitorUpdate(state=state)
+        if creation.paused:
+            step = pause(monitor, state, now, until=None, by=self._scope.actor.name)
+            before, current = current, replace(current, state=step.state)
+            diff = masked_diff(audit_fields(before), audit_fields(current))
+            audit.append(self._audit_entry("monitor.pause", monitor, *diff))
+        await self._store.add_monitor(
+            current, limit=self._max_monitors, transitions=step.transitions, audit=audit
+        )
         return current

@@ -103,6 +103,14 @@ class PoolService(DocumentService[_Store]):
         return await IndirectChanges.of(self).review_pool(after.name)
 
     @override
+    async def _add(self, new: Document, audit: Sequence[AuditEntry], *, paused: bool) -> bool:
+        if not paused:
+            return await super()._add(new, audit, paused=False)
+        return await self._store.add_paused_pool(
+            new, audit=[*audit, self._pause_entry(new, paused=True)]
+        )
+
+    @override
     async def _after_save(self) -> None:
         self._bus.publish(WorkDue(at=self._now()))  # Waiting executions may now fit the limits.
 
@@ -140,24 +148,22 @@ class PoolService(DocumentService[_Store]):
         return pool
 
     async def _set_paused(self, pool: Document, *, paused: bool) -> None:
-        subject = AuditSubject(type="pool", name=pool.name)
-        entry = (
-            self._new_audit_entry("pool.pause", subject, {"status": "active"}, {"status": "paused"})
-            if paused
-            else self._new_audit_entry("pool.resume", subject)
-        )
-        before = (await self.usage(pool.namespace)).get(pool.name, PoolUsage())
+        action = "job.pause_pool" if paused else "job.resume_pool"
+        indirect = await IndirectChanges.of(self).review_pool(pool.name, action, edit=False)
+        audit = [self._pause_entry(pool, paused=paused), *indirect]
         await self._store.set_pool_paused(
-            pool.namespace, pool.name, paused=paused, now=self._now(), audit=[entry]
+            pool.namespace, pool.name, paused=paused, now=self._now(), audit=audit
         )
         if not paused:
             self._bus.publish(WorkDue(at=self._now()))
-        if before.paused != paused or (before.held_until and not paused):
-            # Afterwards, so that a pause does not wait for a list of many jobs. Nothing can be
-            # refused here: the routes need a key that sees all jobs.
-            action = "job.pause_pool" if paused else "job.resume_pool"
-            indirect = await IndirectChanges.of(self).review_pool(pool.name, action, edit=False)
-            await indirect.save_all(self._store)
+
+    def _pause_entry(self, pool: Document, *, paused: bool) -> AuditEntry:
+        subject = AuditSubject(type="pool", name=pool.name)
+        if not paused:
+            return self._new_audit_entry("pool.resume", subject)
+        return self._new_audit_entry(
+            "pool.pause", subject, {"status": "active"}, {"status": "paused"}
+        )
 
     async def purge(self, name: str) -> int:
         """Cancel the executions that are waiting for a pool; return how many."""

@@ -48,7 +48,7 @@ class DocumentHandler(Handler[Document]):
         async for step, definition in cooperatively(to_save(steps)):
             with step.catching():
                 document, _ = await self._service.put(
-                    step.name, definition, match=step.planned_version
+                    step.name, definition, match=step.planned_version, creation=step.creation
                 )
                 step.after = document_resource(document)
 
@@ -131,14 +131,6 @@ class PoolHandler(DocumentHandler):
             yield resource
 
     @override
-    async def save(self, steps: Sequence[Step[Document]]) -> None:
-        async for step in cooperatively(steps):
-            await super().save([step])
-            if step.paused and not step.before and not step.error:
-                with step.catching():
-                    await self._services.pools.with_scope(self._scope).pause(step.name)
-
-    @override
     def export(self, stored: Document) -> dict[str, Any]:
         status = {"status": "paused"} if stored.name in self._paused else {}
         return status | super().export(stored)
@@ -201,7 +193,9 @@ class SecretHandler(Handler[SecretView]):
                     message = "a file gives a source, not a value; see 'tocsin secrets set'"
                     raise InvalidInput.of("source", f"is required: {message}", "required")
                 fields = {name: value for name, value in definition.items() if name != "name"}
-                view, _ = await secrets.set(self._scope.namespace, step.name, fields)
+                view, _ = await secrets.set(
+                    self._scope.namespace, step.name, fields, created_at=step.creation.time
+                )
                 step.after = _secret_resource(view)
 
     @override

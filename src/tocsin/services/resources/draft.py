@@ -161,6 +161,10 @@ class DraftStore(StoreProxy):
         self._written_documents[kind][name] = None
         return existed
 
+    async def add_paused_pool(self, pool: Document, **_: object) -> bool:
+        """Save a pool."""
+        return await self.put_document(pool)
+
     async def set_pool_paused(self, namespace: str, name: str, **_: object) -> None:
         """Do nothing, because no later step depends on a pool's pause."""
 

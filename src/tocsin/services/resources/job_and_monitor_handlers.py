@@ -110,8 +110,8 @@ class JobHandler(Handler[Job]):
                 else definition
                 for step, definition in batch
             ]
-            paused = {step.name for step, _ in batch if step.paused}
-            outcomes = await JobUpserter(self._jobs).put(items, paused=paused)
+            creations = {step.name: step.creation for step, _ in batch}
+            outcomes = await JobUpserter(self._jobs).put(items, creations=creations)
             for (step, _), outcome in zip(batch, outcomes, strict=True):
                 if isinstance(outcome, UpsertedJob):
                     step.after = _job_resource(outcome.job)
@@ -265,11 +265,10 @@ class MonitorHandler(Handler[MonitorWithState]):
         async for step, definition in cooperatively(to_save(steps)):
             with step.catching():
                 match = None if step.name in released else step.planned_version
-                saved = await self._monitors.put(step.name, definition, match=match)
-                view = saved.view
-                if saved.created and step.paused:
-                    view = await self._monitors.pause(step.name)
-                step.after = _monitor_resource(view)
+                saved = await self._monitors.put(
+                    step.name, definition, match=match, creation=step.creation
+                )
+                step.after = _monitor_resource(saved.view)
 
     @override
     def saving_order(

@@ -29,6 +29,7 @@ class Ownership:
         self._records = {other: record for other, record in records.items() if other != owner}
         self._owner = owner
         self._own = set(_list_keys(records.get(owner or "", {})))
+        self._stored = self._own
         self._listed_by: dict[str, dict[str, tuple[str, ...]]] = defaultdict(dict)
         """The other owners that list a name, by section."""
         for other, record in self._records.items():
@@ -118,6 +119,18 @@ class Ownership:
             return Conflict(message, code="other_owner")
         return None
 
+    def claim(self, steps: Sequence[Step[Any]]) -> dict[str, object]:
+        """Like ``find_changes``, but only add what planned steps will define to the owner's record.
+
+        Stored before them, it leaves no resource without its owner if the apply is interrupted.
+        """
+        planned = {_key(step, step.after) for step in steps if step.after and not step.error}
+        if self._owner is None or planned <= self._own:
+            return {}
+        names = {key[:2] for key in planned}
+        self._stored = planned | {key for key in self._own if key[:2] not in names}
+        return {self._owner: {"owns": _by_section(self._stored)}}
+
     def find_changes(self, steps: Sequence[Step[Any]]) -> dict[str, object]:
         """Return the records that the outcome of the steps changes, by owner."""
         if self._owner is None:
@@ -135,7 +148,7 @@ class Ownership:
             if step.is_change:
                 taken.add(_key(step, step.after))
         own = {(*key, id_) for key, id_ in ids.items()}
-        records = {self._owner: _by_section(own)} if own != self._own else {}
+        records = {self._owner: _by_section(own)} if own != self._stored else {}
         for other in sorted({other for key in taken for other in self._others_of(key)}):
             kept = (key for key in _list_keys(self._records[other]) if key not in taken)
             records[other] = _by_section(kept)

@@ -65,6 +65,7 @@ class Planner:
         """
         ownership = await Ownership.load(self._services, self._scope, self._owner)
         plan = await self._plan(ownership)
+        await self._save_owners(ownership.claim(plan.steps))
         changes = [step for step in plan.steps if step.is_change]
         for kind, handler in self._handlers.items():
             if any(step.error for step in plan.steps):
@@ -82,9 +83,12 @@ class Planner:
                     raise _prune_error()
                 await self._workspace.save(delete_resource, self._scope, step.kind, step.name)
             failed = step.error is not None  # It may refer to later deletions.
-        for name, record in ownership.find_changes(plan.steps).items():
-            await self._services.owners.with_scope(self._scope).put(name, record)
+        await self._save_owners(ownership.find_changes(plan.steps))
         return plan
+
+    async def _save_owners(self, records: Mapping[str, object]) -> None:
+        for name, record in records.items():
+            await self._services.owners.with_scope(self._scope).put(name, record)
 
     async def _plan(self, ownership: Ownership) -> Plan:
         """Draft the steps until none has to be taken back.

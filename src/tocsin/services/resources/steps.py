@@ -17,6 +17,7 @@ from tocsin.domain.errors import (
 )
 from tocsin.domain.resources.kinds import KINDS
 from tocsin.domain.resources.references import Reference
+from tocsin.services.common.creation import Creation
 from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.scope import CallerScope
 from tocsin.services.resource_services import ResourceServices
@@ -84,6 +85,12 @@ class Step(Generic[T]):
         if self.action is not StepAction.UPDATE or self.before is None:
             return None
         return VersionCondition(versions=frozenset({self.before.version}))
+
+    @property
+    def creation(self) -> Creation:
+        """How to create the resource. Until it is saved, ``after`` is that of the draft."""
+        is_planned = self.action is StepAction.CREATE
+        return Creation(self.after.id if is_planned and self.after else None, self.paused)
 
     def fail(self, error: TocsinError) -> None:
         """Record an error."""

@@ -148,3 +148,4 @@ class StoreProxy(ABC):
     rewind = _write(ResourceStore.rewind)
     set_job_aside = _write(ResourceStore.set_job_aside)
     set_pool_paused = _write(ResourceStore.set_pool_paused)
+    add_paused_pool = _write(ResourceStore.add_paused_pool)

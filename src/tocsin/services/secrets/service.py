@@ -115,6 +115,7 @@ class SecretService(AuditedService[_Store]):
         data: object,
         *,
         match: VersionCondition | None = None,
+        created_at: Millis | None = None,
     ) -> tuple[SecretView, bool]:
         """Create or replace a secret (``SecretIn``); return its metadata and whether it is new.
 
@@ -143,7 +144,8 @@ class SecretService(AuditedService[_Store]):
                 await self._require_capacity(namespace)
             elif stored.sealed == sealed:
                 return stored
-            return self._next_version(namespace, name, sealed, before=stored, overlap=overlap)
+            secret = self._next_version(namespace, name, sealed, before=stored, overlap=overlap)
+            return replace(secret, created_at=created_at) if created_at and not stored else secret
 
         before, after = await self._change_with_retry(namespace, name, change, "secret.set")
         with suppress(SecretUnavailable):  # The view reports it.

@@ -114,9 +114,14 @@ class MonitorDefinitionStore(Protocol):
     """Store methods that save and find monitors, and read their history."""
 
     async def add_monitor(
-        self, current: MonitorWithState, *, limit: int, audit: Sequence[AuditEntry] = ()
+        self,
+        current: MonitorWithState,
+        *,
+        limit: int,
+        transitions: Sequence[Transition] = (),
+        audit: Sequence[AuditEntry] = (),
     ) -> None:
-        """Store a new monitor.
+        """Store a new monitor, with the transition to a pause that it starts in.
 
         Raises ``InvalidInput`` (code ``name_taken``) if its name, ping id or scheduler id is taken,
         and ``CapacityExceeded`` if ``limit`` monitors exist.

@@ -11,6 +11,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.pools.model import WaitReason
+from tocsin.store.port.documents import Document
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -60,6 +61,9 @@ class PoolStore(Protocol):
 
     async def pool_usage(self, namespace: str, *, now: Millis) -> Mapping[str, PoolUsage]:
         """Return the usage of a namespace's pools by name; one with the defaults may be missing."""
+
+    async def add_paused_pool(self, pool: Document, *, audit: Sequence[AuditEntry] = ()) -> bool:
+        """Store a new pool and its pause; return ``False`` if the name is taken."""
 
     async def set_pool_paused(
         self,

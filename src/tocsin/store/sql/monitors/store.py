@@ -10,7 +10,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import DAY, MINUTE, Millis
 from tocsin.domain.monitors.model import Health, Monitor
-from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Report
+from tocsin.domain.monitors.state import MonitorState, MonitorUpdate, Outage, Report, Transition
 from tocsin.domain.sources.deadlines import check_released_deadlines
 from tocsin.store.port.access import WrongNamespace
 from tocsin.store.port.monitors import (
@@ -54,6 +54,7 @@ from tocsin.store.sql.monitors.listing import count_monitors, list_monitors
 from tocsin.store.sql.monitors.outages import outage_ended_since
 from tocsin.store.sql.monitors.reports import (
     add_reports,
+    add_transitions,
     delete_future_transitions,
     delete_history_before,
     has_report,
@@ -98,6 +99,7 @@ class SqlMonitors(StoreBase, MonitorStore):
         current: MonitorWithState,
         *,
         limit: int,
+        transitions: Sequence[Transition] = (),
         audit: Sequence[AuditEntry] = (),
     ) -> None:
         conn = tx.conn
@@ -110,6 +112,7 @@ class SqlMonitors(StoreBase, MonitorStore):
             watches.insert(),
             {"monitor_id": current.monitor.id, "reports": 0, **state_row(current.state)},
         )
+        add_transitions(conn, [(current.monitor.id, change) for change in transitions])
         write_audit(tx, audit, [current.monitor.namespace])
 
     @override

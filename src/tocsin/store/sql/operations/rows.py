@@ -53,7 +53,7 @@ _FIRST_OF_EACH = union_all(
 
 HAS_OPERATIONS = exists(_CURRENT) | exists().where(_IS_LEGACY)
 
-HAS_JOB_CHANGES = (
+HAS_JOB_CHANGES = (  # noqa: S608
     "coalesce((SELECT min(subject) FROM unfinished_operations WHERE kind = '{kind}'), "
     "(SELECT min(name) FROM facts WHERE name >= '{first}' AND name < '{end}')) IS NOT NULL"
 ).format(kind=OperationKind.JOB_CHANGE, **legacy.key_range(OperationKind.JOB_CHANGE, None))

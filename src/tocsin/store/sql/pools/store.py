@@ -10,10 +10,12 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.pools.model import WaitReason
+from tocsin.store.port.documents import Document
 from tocsin.store.port.pools import SHOWN_HOLDERS, PoolEntry, PoolStore, PoolUsage, PoolWait
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id
+from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.pools.entries import (
@@ -28,6 +30,7 @@ from tocsin.store.sql.pools.entries import (
 from tocsin.store.sql.pools.expiry_and_purge import purge_waiters
 from tocsin.store.sql.pools.pause_and_retry_after import set_paused
 from tocsin.store.sql.pools.tables import pool_entries, pool_states
+from tocsin.store.sql.resources.rows import put_row
 
 
 class SqlPools(StoreBase, PoolStore):
@@ -52,6 +55,16 @@ class SqlPools(StoreBase, PoolStore):
                 held_until=row.held_until if (row.held_until or now) > now else None,
             )
         return usage
+
+    @override
+    @write_transaction
+    def add_paused_pool(
+        self, tx: Transaction, pool: Document, *, audit: Sequence[AuditEntry] = ()
+    ) -> bool:
+        if stored := put_row(tx.conn, pool, dump_json(dict(pool.data)), None):
+            set_paused(tx.conn, (pool.namespace, pool.name), paused=True, now=pool.updated_at)
+            write_audit(tx, audit, [pool.namespace])
+        return stored
 
     @override
     @write_transaction
