@@ -5,7 +5,7 @@ import pytest
 from tests.support import build, drive
 from tests.support.stores import make_store
 from tocsin.store.sql.alerts.signals import lock_incidents
-from tocsin.store.sql.executions import finished_runs
+from tocsin.store.sql.results import finished_runs
 
 
 @pytest.mark.needs("postgres")

@@ -37,9 +37,9 @@ from tocsin.store.port import ClaimScope, ExecutionQuery, JobQuery, JobSort
 from tocsin.store.postgres import database
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements, raw_connection
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import ClaimExclusions, ExecutionUpdate
 from tocsin.store.sql.executions import unfinished
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.maintenance import retention
 from tocsin.store.sql.stats import counters
 

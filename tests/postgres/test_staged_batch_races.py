@@ -80,5 +80,5 @@ async def test_a_batch_that_is_sent_to_two_nodes_is_created_once(url, nodes):
 
 
 async def test_a_batch_without_parents_is_not_staged(nodes, monkeypatch):
-    monkeypatch.setattr("tocsin.store.sql.large_writes.StagedBatch.stage", None)
+    monkeypatch.setattr("tocsin.store.sql.changes.large_writes.StagedBatch.stage", None)
     await nodes[0].ask("POST", BATCH, json={"jobs": [job("a"), job("b")]}, status=201)

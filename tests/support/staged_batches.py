@@ -4,7 +4,7 @@ from tests.api.harness import JOBS
 from tests.api.resources.plans import API, job
 from tests.conformance.rows import sql
 from tests.support.drive import jobs
-from tocsin.store.sql.jobs import staged_batches
+from tocsin.store.sql.changes import staged_batches
 
 BATCH = f"{JOBS}:batch"
 CALENDAR = f"{API}/calendars/office"
@@ -33,7 +33,7 @@ ACCEPTED_AFTERWARDS = {"a renamed monitor", "an edited calendar"}
 
 def stage_each_job(monkeypatch):
     """Give each job of a batch its own transactions."""
-    for module in ("store.sql.large_writes", "services.jobs.creation"):
+    for module in ("store.sql.changes.large_writes", "services.jobs.creation"):
         monkeypatch.setattr(f"tocsin.{module}.MAX_WRITE_COST", 1)
     monkeypatch.setattr(staged_batches, "SECTION_COST", 1)
 

@@ -380,7 +380,7 @@ async def test_the_followers_in_an_unfinished_batch_are_reviewed(
     await sql(chains.api.store, "DELETE FROM nodes")
     with monkeypatch.context() as patch:
         stage_each_job(patch)
-        patch.setattr("tocsin.store.sql.large_writes.insert_next_section", fail)
+        patch.setattr("tocsin.store.sql.changes.large_writes.insert_next_section", fail)
         await chains.api.ask("POST", f"{JOBS}:batch", json={"jobs": children}, status=201)
     assert await chains.api.store.list_operations()
     editor = await chains.server.of(role="editor", tags=["etl"])

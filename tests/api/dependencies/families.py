@@ -5,8 +5,9 @@ import pytest
 from tests.api.harness import JOB, JOBS
 from tests.conformance.rows import sql
 from tests.support.operations import take_steps
-from tocsin.store.sql.dependencies import edited_parents, starts, wakeups
+from tocsin.store.sql.dependencies import edited_parents, wakeups
 from tocsin.store.sql.dependencies import store as dependencies
+from tocsin.store.sql.results import starts
 
 EARLIER = {"cron": "30 0 * * *"}
 ON_SQLITE = pytest.mark.parametrize("site", ["sqlite"], indirect=True)

@@ -5,7 +5,7 @@ import pytest
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.support.build import SECOND
 from tocsin.domain.errors import StoreUnavailable
-from tocsin.store.sql.executions import job_changes
+from tocsin.store.sql.changes import job_changes
 
 PAUSE = f"{JOBS}/report/pause"
 

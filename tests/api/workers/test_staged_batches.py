@@ -60,7 +60,7 @@ async def leave_unfinished(api, monkeypatch, batch=NEW, **options):
         raise StoreFull("the disk is full")
 
     with monkeypatch.context() as patch:
-        patch.setattr("tocsin.store.sql.large_writes.insert_next_section", fail)
+        patch.setattr("tocsin.store.sql.changes.large_writes.insert_next_section", fail)
         await api.ask("POST", BATCH, json={"jobs": batch}, status=201, **options)
     assert await names(api.store) == ["old"]
 
@@ -220,7 +220,7 @@ async def test_an_export_has_all_jobs_of_an_unfinished_batch(api, monkeypatch):
 
 @pytest.mark.parametrize("room", [600_000, 800_000, 1_500_000, 2_500_000])
 async def test_a_nearly_full_disk_gets_all_jobs_or_none(tmp_path, monkeypatch, room):
-    for module in ("store.sql.large_writes", "services.jobs.creation"):
+    for module in ("store.sql.changes.large_writes", "services.jobs.creation"):
         monkeypatch.setattr(f"tocsin.{module}.MAX_WRITE_COST", 1)
     store = make_store("sqlite", tmp_path)
     await store.open()

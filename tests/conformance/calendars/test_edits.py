@@ -11,7 +11,7 @@ from tests.support.operations import finish_operations
 from tests.support.scale import sampled
 from tocsin.domain.errors import StoreUnavailable
 from tocsin.domain.monitors.deadlines import check_deadlines
-from tocsin.store.sql.calendars import edits
+from tocsin.store.sql.calendars import store as edits
 from tocsin.store.sql.dependencies import store as dependencies
 
 BERLIN = ZoneInfo("Europe/Berlin")

@@ -13,7 +13,7 @@ from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.executions.run_context import RunContext
 from tocsin.domain.jobs.lifecycle import plan_delete
 from tocsin.domain.jobs.model import DeliveryMode, Overlap
-from tocsin.store.sql.executions import job_changes
+from tocsin.store.sql.changes import job_changes
 from tocsin.store.sql.executions import store as executions_store
 from tocsin.store.sql.pools import expiry_and_purge
 

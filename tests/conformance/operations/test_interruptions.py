@@ -19,7 +19,7 @@ __all__ = ["small_limits"]
 async def site(request, tmp_path, monkeypatch):
     monkeypatch.setattr("tocsin.store.sql.calendars.outdated_users.MAX_WRITE_COST", 1)
     for name in ("MAX_REVISED", "MIN_REVISED"):
-        monkeypatch.setattr(f"tocsin.store.sql.executions.job_changes.{name}", 2)
+        monkeypatch.setattr(f"tocsin.store.sql.changes.job_changes.{name}", 2)
     staged_batches.stage_each_job(monkeypatch)
     store = InMemory() if request.param == "sqlite" else make_store(request.param, tmp_path)
     if request.param != "sqlite":

@@ -26,7 +26,8 @@ from tocsin.domain.periods.state import PeriodState
 from tocsin.domain.targets.command import CommandTarget
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.store.port import NewJob
-from tocsin.store.sql.periods import past_schedules, runs
+from tocsin.store.sql.executions import period_runs as runs
+from tocsin.store.sql.periods import past_schedules
 
 WINDOWED = HttpTarget(url="https://example.com/pay?since={{ since }}")
 ON_ALL_RUNNERS = CommandTarget(

@@ -8,7 +8,7 @@ import pytest
 from tests.simulation.alerts.clock import from_rfc3339
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP, short
-from tocsin.store.sql.executions import since_windows
+from tocsin.store.sql.periods import since_windows
 
 pytestmark = pytest.mark.slow
 

@@ -7,7 +7,7 @@ from typing import Any
 from sqlalchemy import Connection
 
 from tocsin.store.postgres.arrays import JSON_LINES, array_literal, column_arrays
-from tocsin.store.sql.monitors.report_statements import MonitorStateRow
+from tocsin.store.sql.common.report_statements import MonitorStateRow
 
 # Lock in a fixed order to avoid deadlocks.
 _LOCK = """

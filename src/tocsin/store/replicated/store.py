@@ -26,6 +26,7 @@ from tocsin.store.port.deferred import HandOverResult, RunRequest
 from tocsin.store.port.replication import Peers
 from tocsin.store.replicated.log import RETRY_DELAY
 from tocsin.store.replicated.replica import Replica
+from tocsin.store.sql.changes.staged_batches import StagedBatch
 from tocsin.store.sql.common.rows import (
     EXECUTION_WIDTH,
     execution_from_row,
@@ -35,7 +36,6 @@ from tocsin.store.sql.common.rows import (
     timer_row,
 )
 from tocsin.store.sql.deferred.rows import decode_attempt, encode_attempt
-from tocsin.store.sql.jobs.staged_batches import StagedBatch
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.statements import SqliteStatements
 

@@ -18,15 +18,14 @@ from tocsin.store.sql.alerts.store import SqlAlerts
 from tocsin.store.sql.backfills.store import SqlBackfills
 from tocsin.store.sql.claims.store import SqlClaims
 from tocsin.store.sql.common.base import Database, WriteKind
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.components.store import SqlComponents
 from tocsin.store.sql.deferred.store import SqlDeferred
 from tocsin.store.sql.dependencies.store import SqlDependencies
-from tocsin.store.sql.executions.finished_runs import finish_transaction
 from tocsin.store.sql.executions.store import SqlExecutions
 from tocsin.store.sql.hooks.store import SqlHooks
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.maintenance.store import SqlMaintenance
 from tocsin.store.sql.monitors.store import SqlMonitors
@@ -35,7 +34,8 @@ from tocsin.store.sql.operations.store import SqlOperations
 from tocsin.store.sql.periods.store import SqlPeriods
 from tocsin.store.sql.pools.store import SqlPools
 from tocsin.store.sql.reliability.store import SqlReliability
-from tocsin.store.sql.resources.documents import SqlDocuments
+from tocsin.store.sql.resources.store import SqlDocuments
+from tocsin.store.sql.results.finished_runs import finish_transaction
 from tocsin.store.sql.runners.store import SqlRunners
 from tocsin.store.sql.search.store import SqlSearch
 from tocsin.store.sql.secrets.store import SqlSecrets

@@ -7,7 +7,7 @@ from typing import Any
 import orjson
 from sqlalchemy import Connection
 
-from tocsin.store.sql.monitors.report_statements import MonitorStateRow
+from tocsin.store.sql.common.report_statements import MonitorStateRow
 from tocsin.store.sqlite.batches import BatchStatement
 
 # Aggregate into one row, because the driver releases the GIL for each row.

@@ -34,9 +34,9 @@ from tocsin.domain.executions.model import ErrorKind, Reason, State, close_execu
 from tocsin.domain.jobs.model import JobStatus, Overlap
 from tocsin.store.port import ClaimScope, ExecutionQuery, JobQuery, JobSort
 from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import ClaimExclusions
 from tocsin.store.sql.executions import listing, unfinished
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.maintenance import retention
 from tocsin.store.sql.pools import expiry_and_purge
 from tocsin.store.sqlite import migrate

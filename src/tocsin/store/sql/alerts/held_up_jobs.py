@@ -8,10 +8,10 @@ from tocsin.domain.alerts.blocked_runs import held_up_signal
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.alerts.signals import add_signals
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
-from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.tables import UNREPORTED, parent_waits
 from tocsin.store.sql.dependencies.work import lock_dependencies
+from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.monitors.rows import SUBJECT
 

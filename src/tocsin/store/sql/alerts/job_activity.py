@@ -16,7 +16,6 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Overlap
-from tocsin.store.sql.alerts.job_deadlines import lost_periods
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.tables import (
     NOT_RECOVERED,
@@ -25,11 +24,12 @@ from tocsin.store.sql.alerts.tables import (
     job_deadlines,
 )
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
-from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.deferred.rows import load_attempts
+from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
-from tocsin.store.sql.jobs.cache import JobCache
+from tocsin.store.sql.jobs.deadlines import lost_periods
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
 from tocsin.store.sql.maintenance.retention import load_successes_since

@@ -30,6 +30,7 @@ from tocsin.domain.alerts.rules_and_silences import FOREVER, AlertPolicy
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.outbox import Message, MessagePart, OutboxStore, QueuedOutput
+from tocsin.store.sql.alerts.digest_messages import begin_attempt, end_attempt, next_digest_message
 from tocsin.store.sql.alerts.incident_list import store_delivery
 from tocsin.store.sql.alerts.incidents import (
     load_incident_views,
@@ -66,7 +67,6 @@ from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_tra
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.maintenance.pending_work import NEXT_DUE
-from tocsin.store.sql.reliability.digests import begin_attempt, end_attempt, next_digest_message
 
 _DUE_CHANNELS = (
     select(channel_states.c.namespace, channel_states.c.channel)

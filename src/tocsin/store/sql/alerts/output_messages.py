@@ -21,10 +21,10 @@ from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_
 from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import output_messages
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.output import read_output_end
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.monitors.rows import StructCodec
 

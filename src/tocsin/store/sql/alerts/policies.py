@@ -20,8 +20,8 @@ from tocsin.domain.alerts.rules_and_silences import (
 )
 from tocsin.domain.schedule.zones import zone_offsets
 from tocsin.store.port.documents import Document, DocumentKind
-from tocsin.store.sql.alerts.policy_cache import CachedPolicy, PolicyCache
 from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.policy_cache import CachedPolicy, PolicyCache
 from tocsin.store.sql.common.rows import UNREADABLE, load_json, sanitize_text
 from tocsin.store.sql.resources.owner_records import load_record
 from tocsin.store.sql.resources.tables import documents

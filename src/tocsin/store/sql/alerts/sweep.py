@@ -29,9 +29,7 @@ from tocsin.domain.monitors.state import Outage
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.alerts.incidents import request_review
 from tocsin.store.sql.alerts.job_activity import load_activities, load_recent_executions
-from tocsin.store.sql.alerts.job_deadlines import clear_deadlines, request_checks, update_deadline
 from tocsin.store.sql.alerts.policies import load_policies
-from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
@@ -53,12 +51,14 @@ from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.json_fields import json_equals, json_has_array
 from tocsin.store.sql.common.metadata_keys import get_metadata
+from tocsin.store.sql.common.policy_cache import PolicyCache
 from tocsin.store.sql.common.rows import parse_stored_tags
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.deferred.rows import decode_attempt
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import parent_waits
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
+from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks, update_deadline
 from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 from tocsin.store.sql.monitors.listing import IS_ALERTING
 from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_from_row

@@ -15,8 +15,8 @@ from tocsin.store.port.documents import Document
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost
+from tocsin.store.sql.common.job_cache import row_size
 from tocsin.store.sql.common.rows import job_from_row
-from tocsin.store.sql.jobs.cache import row_size
 from tocsin.store.sql.jobs.streaming import stream_job_rows
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.rows import try_decode_monitor

@@ -15,22 +15,22 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus, MisfirePolicy
 from tocsin.store.port import Claim, ClaimRequest, ClaimResult, Planner
 from tocsin.store.sql.backfills.rows import lock_open_backfills
+from tocsin.store.sql.changes.job_changes import list_revisions
 from tocsin.store.sql.claims.assignment import Assignment, assign_work
 from tocsin.store.sql.claims.candidates import (
     find_overdue,
 )
 from tocsin.store.sql.claims.loading import ROOM_RETRY_DELAY, LoadedWork, load_due_work
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.finished_runs import record_outcomes
-from tocsin.store.sql.executions.job_changes import list_revisions
 from tocsin.store.sql.executions.payload_budget import PayloadBudget
-from tocsin.store.sql.executions.since_windows import bind_claims, find_windowed
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.executions.unfinished import (
     postpone_unprocessable_work,
 )
+from tocsin.store.sql.periods.since_windows import bind_claims, find_windowed
 from tocsin.store.sql.pools.concurrency_and_rate import PoolAdmission
 from tocsin.store.sql.pools.entries import add_to_pool_queues
+from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.stats import counters
 
 PLAN_RETRY_DELAY: Millis = MINUTE

@@ -8,10 +8,10 @@ from tocsin.domain.executions.model import Attempt, Execution, State, close_exec
 from tocsin.domain.instant import Millis
 from tocsin.store.port import CancelCheck
 from tocsin.store.sql.common.ids import id_chunks
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.statements import ExecutionUpdate, Statements
 from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import jobs
 
 # Enum members bound to module names for speed: see domain/value.py.

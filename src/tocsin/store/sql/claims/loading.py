@@ -18,16 +18,16 @@ from tocsin.store.sql.claims.candidates import (
     order_candidates,
     read_due_work,
 )
-from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, EXECUTION_WIDTH
 from tocsin.store.sql.common.statements import DueTimer
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.payload_budget import PayloadBudget
-from tocsin.store.sql.executions.since_windows import find_windowed
 from tocsin.store.sql.executions.unfinished import (
     load_planned_fire_times,
     postpone_unprocessable_work,
 )
+from tocsin.store.sql.periods.since_windows import find_windowed
 
 ROOM_RETRY_DELAY: Millis = 100
 """When to look again whether the node has room for a payload, or a revision is done."""

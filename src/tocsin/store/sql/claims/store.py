@@ -24,22 +24,22 @@ from tocsin.store.sql.claims.duplicate_results import (
     is_already_recorded,
     lock_executions,
 )
-from tocsin.store.sql.claims.held_executions import (
-    load_claimed_rows,
-    load_jobs_for_rows,
-    try_decode_execution,
-)
 from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.statements import WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.held_executions import (
+    load_claimed_rows,
+    load_jobs_for_rows,
+    try_decode_execution,
+)
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.executions.unfinished import write_attempts
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.pools.pause_and_retry_after import hold_pools
+from tocsin.store.sql.results.finished_runs import record_outcomes
 
 # Enum members bound to module names for speed: see domain/value.py.
 _STORED = WriteOutcome.STORED

@@ -11,9 +11,9 @@ from typing import Any, Concatenate, Literal, ParamSpec, Protocol, TypeAlias, Ty
 
 from sqlalchemy import Connection
 
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.jobs.cache import JobCache
 
 T = TypeVar("T")
 P = ParamSpec("P")

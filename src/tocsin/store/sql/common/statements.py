@@ -14,8 +14,8 @@ from tocsin.domain.claims.misfire_and_overlap import LiveCounts, Timer
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json
+from tocsin.store.sql.common.report_statements import ReportStatements
 from tocsin.store.sql.common.rows import Row, dump_json, last_error_kind
-from tocsin.store.sql.monitors.report_statements import ReportStatements
 
 T = TypeVar("T")
 

@@ -18,8 +18,8 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.cache import JobCache
 
 LOCK_ORDER = (
     "nodes",  # Shared, which blocks revocation.

@@ -34,7 +34,6 @@ from tocsin.store.port.deferred import (
 )
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.alerts.policies import StoredPolicies
-from tocsin.store.sql.claims.held_executions import load_jobs_for_rows
 from tocsin.store.sql.common.base import (
     StoreBase,
     engine_transaction,
@@ -50,16 +49,9 @@ from tocsin.store.sql.deferred.rows import (
     load_attempts,
     write_attempt,
 )
-from tocsin.store.sql.deferred.runs import (
-    end_if_superseded,
-    load_run,
-    load_runs,
-    update_run,
-    write_runs,
-)
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.executions.descriptions import AttemptDescriber
-from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.held_executions import load_jobs_for_rows
 from tocsin.store.sql.executions.output import read_output
 from tocsin.store.sql.executions.tables import (
     CLAIMED,
@@ -72,6 +64,14 @@ from tocsin.store.sql.executions.unfinished import write_execution_states
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.monitors.tables import outages
 from tocsin.store.sql.pools.pause_and_retry_after import hold_pools
+from tocsin.store.sql.results.deferred_runs import (
+    end_if_superseded,
+    load_run,
+    load_runs,
+    update_run,
+    write_runs,
+)
+from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.runners.run_requests import answer_requests
 from tocsin.store.sql.runners.store import load_namespace_runners
 

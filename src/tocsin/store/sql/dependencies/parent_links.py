@@ -18,6 +18,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.row_batches import insert_rows
 from tocsin.store.sql.dependencies.cycles import reject_cycles
 from tocsin.store.sql.dependencies.edited_parents import (
@@ -26,7 +27,6 @@ from tocsin.store.sql.dependencies.edited_parents import (
 )
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_results
 from tocsin.store.sql.dependencies.work import has_children
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs
 from tocsin.store.sql.monitors.rows import try_decode_monitor

@@ -25,9 +25,9 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import insert_new_rows, upsert_rows
 from tocsin.store.sql.dependencies.tables import parent_results
+from tocsin.store.sql.executions.period_runs import load_newest_successes
 from tocsin.store.sql.monitors.rows import report_from_row
 from tocsin.store.sql.monitors.tables import reports
-from tocsin.store.sql.periods.runs import load_newest_successes
 
 KEEP: Millis = 2 * DAY
 """How long results are kept for runs that are created late. The newest two always stay."""

@@ -35,16 +35,6 @@ from tocsin.store.sql.dependencies.parent_links import (
     list_stale_children,
 )
 from tocsin.store.sql.dependencies.parent_results import load_earlier_results, save_results
-from tocsin.store.sql.dependencies.parent_waits import (
-    WAITS_PER_TRANSACTION,
-    WaitResolver,
-    keep_due_waits,
-    list_due_waits,
-    list_due_waits_of_jobs,
-    list_waits_in_turn,
-    take_first_waits,
-)
-from tocsin.store.sql.dependencies.starts import start_followers
 from tocsin.store.sql.dependencies.work import (
     has_children,
     lock_dependencies,
@@ -54,6 +44,16 @@ from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.views import load_job_views
+from tocsin.store.sql.results.parent_waits import (
+    WAITS_PER_TRANSACTION,
+    WaitResolver,
+    keep_due_waits,
+    list_due_waits,
+    list_due_waits_of_jobs,
+    list_waits_in_turn,
+    take_first_waits,
+)
+from tocsin.store.sql.results.starts import start_followers
 
 EDITS_PER_TRANSACTION = 100
 """Children that follow edits in one transaction; fewer if they or their parents are large."""

@@ -13,13 +13,13 @@ from tocsin.domain.executions.terminal_output import plain_text
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.registry import UnknownTarget
-from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import id_chunks
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_last_attempts
+from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.streaming import load_jobs
 
 EXCERPT_CHUNKS = 3

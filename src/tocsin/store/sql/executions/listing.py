@@ -32,15 +32,15 @@ from tocsin.store.port import ExecutionQuery, Page
 from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.rows import Row, execution_from_row
 from tocsin.store.sql.common.scans import build_page, find_scan_end, has_at_most
-from tocsin.store.sql.common.tag_filters import (
-    required_tag_sets,
-    select_by_each_tag_set,
-    tag_conditions,
-)
 from tocsin.store.sql.deferred.tables import deferred_attempts
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, complete_rows, unread_size
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE, UNSUCCESSFUL, executions, success_gaps
 from tocsin.store.sql.jobs.tables import job_tags, jobs
+from tocsin.store.sql.jobs.tag_filters import (
+    required_tag_sets,
+    select_by_each_tag_set,
+    tag_conditions,
+)
 
 _WITH_ERROR = (State.PENDING, State.CLAIMED, State.FAILED, State.CANCELLED)
 """States in which the last attempt may have failed."""

@@ -28,6 +28,7 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.executions import NamedPeriod, Rebuild
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.changes.job_changes import lock_waiting_executions
 from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
@@ -39,8 +40,6 @@ from tocsin.store.sql.executions.buckets import (
     jobs_with_executions,
     sample_buckets,
 )
-from tocsin.store.sql.executions.finished_runs import record_outcomes
-from tocsin.store.sql.executions.job_changes import lock_waiting_executions
 from tocsin.store.sql.executions.listing import list_executions
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.trigger_bodies import read_body, store_bodies
@@ -54,6 +53,7 @@ from tocsin.store.sql.executions.unfinished import (
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.pools.entries import add_to_pool_queues, vacate_place
+from tocsin.store.sql.results.finished_runs import record_outcomes
 
 WITHOUT_BODIES = [
     null().label(column.name) if column.name in {"attempts", "input"} else column

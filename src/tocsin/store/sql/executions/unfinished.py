@@ -27,8 +27,6 @@ from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
-from tocsin.store.sql.alerts.job_deadlines import request_checks
-from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.ids import FIRST_ID, is_id, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.rows import (
@@ -38,8 +36,10 @@ from tocsin.store.sql.common.rows import (
 )
 from tocsin.store.sql.common.statements import DueTimer, Statements
 from tocsin.store.sql.deferred.rows import load_attempt, write_attempt
+from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, take_rows
 from tocsin.store.sql.executions.tables import LIVE, QUEUED, executions
+from tocsin.store.sql.jobs.deadlines import request_checks
 from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, jobs, timers
 
 STATUS: ColumnElement[str] = literal_column(EFFECTIVE_STATUS).label("status")

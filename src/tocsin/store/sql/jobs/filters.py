@@ -10,11 +10,6 @@ from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.schedule.kinds import At, OnDemand
 from tocsin.store.port import JobQuery
 from tocsin.store.sql.common.scans import has_at_most
-from tocsin.store.sql.common.tag_filters import (
-    required_tag_sets,
-    select_by_each_tag_set,
-    tag_conditions,
-)
 from tocsin.store.sql.executions.unfinished import STATUS
 from tocsin.store.sql.jobs.finishing import (
     SHOWN_STATUS,
@@ -31,6 +26,11 @@ from tocsin.store.sql.jobs.tables import (
     health,
     jobs,
     timers,
+)
+from tocsin.store.sql.jobs.tag_filters import (
+    required_tag_sets,
+    select_by_each_tag_set,
+    tag_conditions,
 )
 from tocsin.store.sql.runners.tables import runners
 from tocsin.store.sql.search.store import contains_text

@@ -12,9 +12,9 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobQuery, JobSort, JobView, Page, ScheduledJobList
 from tocsin.store.port.jobs import COUNTED_PAGES
 from tocsin.store.sql.common.ids import is_id
+from tocsin.store.sql.common.job_cache import JobCache, row_size
 from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.cache import JobCache, row_size
 from tocsin.store.sql.jobs.filters import LAST_STATE, JobFilter, build_filter
 from tocsin.store.sql.jobs.scans import JobOrder, JobScan, Position
 from tocsin.store.sql.jobs.tables import DELETED, FAILING, NOT_DELETED, health, jobs, timers

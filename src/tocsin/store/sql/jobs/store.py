@@ -38,7 +38,6 @@ from tocsin.store.port import (
 from tocsin.store.port.jobs import Rebase, name_taken_problem
 from tocsin.store.port.write_cost import MIN_BULK_COST, write_cost
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.alerts.job_deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.alerts.signals import (
     add_signals,
     find_alerting_subjects,
@@ -47,6 +46,22 @@ from tocsin.store.sql.alerts.signals import (
 )
 from tocsin.store.sql.alerts.sweep import is_job_failing, report_pause_by_rule
 from tocsin.store.sql.calendars.stale_copies import require_current_calendar
+from tocsin.store.sql.changes.bookkeeping import (
+    SIZE,
+    capacity_error,
+    count_by_namespace,
+    count_new_jobs,
+    insert_related_rows,
+    reject_taken_names,
+    update_required_capability,
+)
+from tocsin.store.sql.changes.group_commit import create_job_batches
+from tocsin.store.sql.changes.job_changes import (
+    begin_revision,
+    continue_revision,
+    has_revision,
+)
+from tocsin.store.sql.changes.large_writes import SqlLargeWrites
 from tocsin.store.sql.claims.clock_rewind import (
     RewindTransaction,
     find_future_rows,
@@ -71,32 +86,17 @@ from tocsin.store.sql.common.rows import (
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_job_change
-from tocsin.store.sql.executions.finished_runs import record_outcomes
-from tocsin.store.sql.executions.job_changes import (
-    begin_revision,
-    continue_revision,
-    has_revision,
-)
-from tocsin.store.sql.executions.since_windows import revise_windows
 from tocsin.store.sql.executions.unfinished import READ_JOB, last_planned_fire
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
-from tocsin.store.sql.jobs.bookkeeping import (
-    SIZE,
-    capacity_error,
-    count_by_namespace,
-    count_new_jobs,
-    insert_related_rows,
-    reject_taken_names,
-    update_required_capability,
-)
-from tocsin.store.sql.jobs.group_commit import create_job_batches
+from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.jobs.listing import list_jobs, list_scheduled_jobs
 from tocsin.store.sql.jobs.names import HAS_NAME, IN_NAMESPACE
 from tocsin.store.sql.jobs.streaming import resolve_jobs
 from tocsin.store.sql.jobs.tables import NOT_DELETED, TIMED_PAUSE, job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import load_job_views
-from tocsin.store.sql.large_writes import SqlLargeWrites
 from tocsin.store.sql.maintenance.expired_jobs import find_finished_jobs
+from tocsin.store.sql.periods.since_windows import revise_windows
+from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.stats import counters
 
 # Prebuilt: building these statements takes longer than running them.

@@ -8,9 +8,9 @@ from sqlalchemy import Connection, Select, bindparam, case, select
 from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import id_chunks, sorted_chunks
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.executions.unfinished import READ_JOB
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import jobs
 

@@ -6,10 +6,10 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule.kinds import At
 from tocsin.store.sql.alerts.signals import find_alerting_subjects
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import STATUS
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import jobs
 
 _FINISHED = {JobStatus.COMPLETED.value, JobStatus.CANCELLED.value}

@@ -22,6 +22,7 @@ from tocsin.store.sql.common.columns import Id
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.executions.period_runs import load_skipped_ranges
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.maintenance.retention import (
@@ -39,7 +40,6 @@ from tocsin.store.sql.maintenance.retention import (
     own_retention,
 )
 from tocsin.store.sql.maintenance.tables import history_marks
-from tocsin.store.sql.periods.runs import load_skipped_ranges
 
 MAX_JOBS = 500
 """Jobs visited in one transaction at most, since each may need a statement."""

@@ -24,6 +24,7 @@ from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, s
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.deferred.tables import deferred_attempts
+from tocsin.store.sql.executions.period_runs import HAS_NO_RESPONSE
 from tocsin.store.sql.executions.tables import (
     UNSUCCESSFUL,
     executions,
@@ -36,7 +37,6 @@ from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, health, job_tags, jobs, timers
 from tocsin.store.sql.maintenance.tables import history_marks
 from tocsin.store.sql.periods.past_schedules import delete_past_schedules
-from tocsin.store.sql.periods.runs import HAS_NO_RESPONSE
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.stats.tables import tallies
 

@@ -11,8 +11,8 @@ from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.monitors.model import REPORTS_KEPT
 from tocsin.domain.monitors.state import Report, Transition
 from tocsin.store.sql.common.ids import is_id, min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.report_statements import ReportStatements
 from tocsin.store.sql.common.upsert import insert_new_rows
-from tocsin.store.sql.monitors.report_statements import ReportStatements
 from tocsin.store.sql.monitors.rows import TRANSITION, report_from_row, report_row
 from tocsin.store.sql.monitors.tables import report_bodies, reports, transitions
 

@@ -27,6 +27,16 @@ from tocsin.store.sql.access.namespace_guard import find_wrong_namespace
 from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
+from tocsin.store.sql.changes.monitors import (
+    FIND_MONITORS,
+    LOCK_MONITORS,
+    UPDATE_STATE,
+    delete_locked_monitor,
+    edit_locked_monitor,
+    record_transitions,
+    save_monitor_updates,
+    state_row,
+)
 from tocsin.store.sql.common.base import (
     StoreBase,
     engine_transaction,
@@ -39,16 +49,6 @@ from tocsin.store.sql.common.metadata_keys import swap_metadata
 from tocsin.store.sql.common.rows import sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_monitor_change, note_report
-from tocsin.store.sql.monitors.changes import (
-    FIND_MONITORS,
-    LOCK_MONITORS,
-    UPDATE_STATE,
-    delete_locked_monitor,
-    edit_locked_monitor,
-    record_transitions,
-    save_monitor_updates,
-    state_row,
-)
 from tocsin.store.sql.monitors.definitions import write_monitor
 from tocsin.store.sql.monitors.listing import count_monitors, list_monitors
 from tocsin.store.sql.monitors.outages import outage_ended_since

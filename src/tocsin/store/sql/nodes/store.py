@@ -10,11 +10,6 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.store.port import Node, NodeStore, Rescuer
-from tocsin.store.sql.claims.held_executions import (
-    load_claimed_rows,
-    load_jobs_for_rows,
-    try_decode_execution,
-)
 from tocsin.store.sql.common.base import (
     StoreBase,
     engine_transaction,
@@ -30,10 +25,15 @@ from tocsin.store.sql.common.rows import (
 )
 from tocsin.store.sql.common.statements import ExecutionUpdate, WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.held_executions import (
+    load_claimed_rows,
+    load_jobs_for_rows,
+    try_decode_execution,
+)
 from tocsin.store.sql.maintenance.pending_work import list_claim_owners
 from tocsin.store.sql.nodes import formats
 from tocsin.store.sql.nodes.tables import nodes
+from tocsin.store.sql.results.finished_runs import record_outcomes
 
 _RENEW = update(nodes).where(nodes.c.incarnation == bindparam("key"))
 _ALL = select(nodes).order_by(nodes.c.name, nodes.c.started_at)

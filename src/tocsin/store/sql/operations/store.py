@@ -8,13 +8,13 @@ from typing_extensions import override
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.port.operations import Operation, OperationKind, OperationStore
-from tocsin.store.sql.calendars.edits import SqlCalendarEdits
+from tocsin.store.sql.calendars.store import SqlCalendarEdits
 from tocsin.store.sql.common.base import read_method
 from tocsin.store.sql.dependencies.edited_parents import continue_parent_edit
-from tocsin.store.sql.dependencies.starts import continue_start
 from tocsin.store.sql.dependencies.wakeups import continue_wakeup
 from tocsin.store.sql.jobs.store import SqlJobs
 from tocsin.store.sql.operations.rows import list_first_operations
+from tocsin.store.sql.results.starts import continue_start
 
 
 class SqlOperations(SqlJobs, SqlCalendarEdits, OperationStore):

@@ -18,15 +18,15 @@ from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Evidence, Period, PeriodState, derive_period
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import CHUNK
-from tocsin.store.sql.jobs.tables import timers
-from tocsin.store.sql.maintenance.retention import load_successes_since
-from tocsin.store.sql.periods.past_schedules import load_past_schedules
-from tocsin.store.sql.periods.runs import (
+from tocsin.store.sql.executions.period_runs import (
     WINDOWS_READ,
     load_scheduled_runs,
     load_skipped_ranges,
     load_windows,
 )
+from tocsin.store.sql.jobs.tables import timers
+from tocsin.store.sql.maintenance.retention import load_successes_since
+from tocsin.store.sql.periods.past_schedules import load_past_schedules
 
 UNPLANNED_RECHECK: Millis = 15 * SECOND
 """How often a period without a run is checked once it is due. A pause drops it without a record."""

@@ -17,7 +17,6 @@ from tocsin.store.sql.common.base import StoreBase, read_transaction, write_tran
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.pools.entries import (
     HOLDS_SLOT,
     OF_POOL,
@@ -31,6 +30,7 @@ from tocsin.store.sql.pools.expiry_and_purge import purge_waiters
 from tocsin.store.sql.pools.pause_and_retry_after import set_paused
 from tocsin.store.sql.pools.tables import pool_entries, pool_states
 from tocsin.store.sql.resources.rows import put_row
+from tocsin.store.sql.results.finished_runs import record_outcomes
 
 
 class SqlPools(StoreBase, PoolStore):

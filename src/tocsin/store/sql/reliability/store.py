@@ -17,12 +17,13 @@ from tocsin.domain.reliability.table import CountTable
 from tocsin.store.port.documents import Document
 from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.port.reliability import ROLL_UP_RESULTS, ReliabilityStore
-from tocsin.store.sql.claims.held_executions import try_decode_execution
+from tocsin.store.sql.alerts.digest_messages import last_queued_period, queue_digest_message
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.metadata_keys import get_metadata
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.reliability.days import (
@@ -31,7 +32,6 @@ from tocsin.store.sql.reliability.days import (
     read_daily_counts,
     sum_weeks,
 )
-from tocsin.store.sql.reliability.digests import last_queued_period, queue_digest_message
 from tocsin.store.sql.reliability.incidents import load_incident_records
 from tocsin.store.sql.reliability.journal import (
     delete_journal_rows,

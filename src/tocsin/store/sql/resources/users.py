@@ -19,6 +19,7 @@ from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.store.port.documents import Document, ResourceUser
 from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.sql.alerts.policies import load_documents
+from tocsin.store.sql.changes.monitors import FIND_MONITORS
 from tocsin.store.sql.common.rows import job_from_row, load_json, sanitize_text
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.unfinished import STATUS
@@ -30,7 +31,6 @@ from tocsin.store.sql.jobs.tables import (
     job_capabilities,
     jobs,
 )
-from tocsin.store.sql.monitors.changes import FIND_MONITORS
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors
 

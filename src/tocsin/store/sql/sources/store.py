@@ -16,6 +16,13 @@ from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.port.sources import MonitorBatch, SourceStore
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.calendars.stale_copies import require_current_calendars
+from tocsin.store.sql.changes.monitors import (
+    LOCK_MONITORS,
+    delete_locked_monitor,
+    edit_locked_monitor,
+    save_monitor_updates,
+    state_row,
+)
 from tocsin.store.sql.common.base import (
     StoreBase,
     read_method,
@@ -25,13 +32,6 @@ from tocsin.store.sql.common.base import (
 from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_if_new, insert_new_rows, upsert_rows
-from tocsin.store.sql.monitors.changes import (
-    LOCK_MONITORS,
-    delete_locked_monitor,
-    edit_locked_monitor,
-    save_monitor_updates,
-    state_row,
-)
 from tocsin.store.sql.monitors.definitions import tag_rows
 from tocsin.store.sql.monitors.rows import monitor_row, try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitor_tags, monitors, watches

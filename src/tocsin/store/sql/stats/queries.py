@@ -9,11 +9,11 @@ from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.stats.counters import ExecutionCounters, floor_to_minute
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import decode_execution_counts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import READ_JOB
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.stats import counters
 from tocsin.store.sql.stats.tables import tallies

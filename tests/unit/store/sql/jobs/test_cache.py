@@ -12,8 +12,8 @@ from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import PAUSE_COLUMNS, Row
-from tocsin.store.sql.jobs.cache import JobCache
 
 NO_CONNECTION: Any = None
 

@@ -28,7 +28,6 @@ from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.write_cost import divide_by_cost
 from tocsin.store.sql.alerts.signals import add_signals
-from tocsin.store.sql.claims.held_executions import try_decode_execution
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.row_batches import insert_rows, update_rows
@@ -36,7 +35,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks
 from tocsin.store.sql.dependencies.tables import job_parents, parent_waits
 from tocsin.store.sql.dependencies.wakeups import make_due
-from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
@@ -45,6 +44,7 @@ from tocsin.store.sql.executions.unfinished import (
 )
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
+from tocsin.store.sql.results.finished_runs import record_outcomes
 
 WAITS_PER_TRANSACTION = 200
 """The waiting runs that one step decides about, each counted once for each of its parents."""

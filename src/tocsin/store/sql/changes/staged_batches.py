@@ -23,6 +23,11 @@ from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.port.write_cost import MAX_WRITE_COST, divide_by_cost, write_cost
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.calendars.stale_copies import require_current_calendars
+from tocsin.store.sql.changes.bookkeeping import (
+    capacity_error,
+    insert_related_rows,
+    reject_taken_names,
+)
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import (
@@ -37,11 +42,6 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.batch_lock import (
     find_unfinished_batch,
     require_no_unfinished_batch,
-)
-from tocsin.store.sql.jobs.bookkeeping import (
-    capacity_error,
-    insert_related_rows,
-    reject_taken_names,
 )
 from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import job_batch_sections

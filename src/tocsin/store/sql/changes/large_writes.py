@@ -16,16 +16,16 @@ from tocsin.domain.instant import HOUR, Millis
 from tocsin.store.port import IdempotentRequest, NewJob, StorageLimits
 from tocsin.store.port.operations import OperationKind
 from tocsin.store.port.write_cost import MAX_WRITE_COST, write_cost
-from tocsin.store.sql.common.base import StoreBase
-from tocsin.store.sql.common.idempotency_keys import find_duplicate_request
-from tocsin.store.sql.jobs.batch_lock import find_unfinished_batch
-from tocsin.store.sql.jobs.bookkeeping import count_by_namespace
-from tocsin.store.sql.jobs.staged_batches import (
+from tocsin.store.sql.changes.bookkeeping import count_by_namespace
+from tocsin.store.sql.changes.staged_batches import (
     StagedBatch,
     discard_section,
     insert_next_section,
     list_staged_batches,
 )
+from tocsin.store.sql.common.base import StoreBase
+from tocsin.store.sql.common.idempotency_keys import find_duplicate_request
+from tocsin.store.sql.jobs.batch_lock import find_unfinished_batch
 from tocsin.store.sql.nodes.formats import load_format
 from tocsin.store.sql.operations.rows import find_operations
 

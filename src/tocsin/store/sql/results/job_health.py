@@ -18,7 +18,6 @@ from tocsin.domain.executions.finished_runs import Outcomes, Streaks
 from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.state import has_unknown_outcome
-from tocsin.store.sql.alerts.job_deadlines import add_lost_periods
 from tocsin.store.sql.alerts.recoveries import (
     end_alerts_of_waits,
     find_still_overdue,
@@ -36,6 +35,7 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import JobHealth
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.jobs.deadlines import add_lost_periods
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
 

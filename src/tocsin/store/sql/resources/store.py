@@ -14,19 +14,19 @@ from tocsin.store.port.documents import (
     ResourceUser,
 )
 from tocsin.store.sql.access.audit import write_audit
+from tocsin.store.sql.alerts.digest_messages import discard_digest_message
 from tocsin.store.sql.alerts.incidents import request_incident_review
 from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
 from tocsin.store.sql.alerts.policies import load_documents
-from tocsin.store.sql.calendars.edits import SqlCalendarEdits
 from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
+from tocsin.store.sql.calendars.store import SqlCalendarEdits
 from tocsin.store.sql.common.base import read_method, write_transaction
 from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.pools.tables import pool_buckets, pool_states
-from tocsin.store.sql.reliability.digests import discard_digest_message
 from tocsin.store.sql.resources.lookup import get_document, index_documents
 from tocsin.store.sql.resources.owner_records import delete_record, measure_documents, put_owner
 from tocsin.store.sql.resources.rows import delete_row, put_row

@@ -14,8 +14,8 @@ from tocsin.store.port.deferred import (
     RunUpdate,
 )
 from tocsin.store.sql.alerts.signals import add_signals
-from tocsin.store.sql.claims.held_executions import load_jobs_for_rows
 from tocsin.store.sql.common.ids import is_id
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
@@ -24,7 +24,7 @@ from tocsin.store.sql.deferred.rows import (
     load_attempt,
     write_attempt,
 )
-from tocsin.store.sql.executions.finished_runs import record_outcomes
+from tocsin.store.sql.executions.held_executions import load_jobs_for_rows
 from tocsin.store.sql.executions.output import append_output
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import (
@@ -32,8 +32,8 @@ from tocsin.store.sql.executions.unfinished import (
     write_attempts,
     write_execution_states,
 )
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.results.finished_runs import record_outcomes
 
 _WITH_VERSION = select(executions, jobs.c.version).select_from(
     executions.outerjoin(jobs, jobs.c.id == executions.c.job_id)

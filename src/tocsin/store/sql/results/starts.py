@@ -23,13 +23,13 @@ from tocsin.store.port.write_cost import BYTES_PER_READ, divide_by_cost
 from tocsin.store.sql.access.audit import write_audit
 from tocsin.store.sql.common.transaction import DependencyWork, Inheritance, Transaction
 from tocsin.store.sql.dependencies.followers import CHILDREN
-from tocsin.store.sql.dependencies.parent_waits import WAITS_PER_TRANSACTION
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.dependencies.unfinished_starts import Start, has_unfinished_start, queue_start
-from tocsin.store.sql.executions.finished_runs import record_outcomes
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.operations.rows import finish_operation, lock_operation, save_operation
 from tocsin.store.sql.periods.reader import SqlPeriodReader
+from tocsin.store.sql.results.finished_runs import record_outcomes
+from tocsin.store.sql.results.parent_waits import WAITS_PER_TRANSACTION
 
 CHILDREN_PER_PAGE = 200
 """The largest family that needs no operation. A large definition counts as several children."""

@@ -10,15 +10,7 @@ from itertools import chain
 from tocsin.domain.errors import CapacityExceeded, InvalidInput
 from tocsin.store.port import CreateOutcome, JobBatch, NewJob, StorageLimits
 from tocsin.store.sql.access.audit import write_audits
-from tocsin.store.sql.common.idempotency_keys import (
-    delete_request,
-    find_duplicate_request,
-    store_request,
-)
-from tocsin.store.sql.common.rows import Row, job_row
-from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
-from tocsin.store.sql.jobs.bookkeeping import (
+from tocsin.store.sql.changes.bookkeeping import (
     SIZE,
     capacity_error,
     count_by_namespace,
@@ -27,6 +19,14 @@ from tocsin.store.sql.jobs.bookkeeping import (
     find_taken_names,
     insert_related_rows,
 )
+from tocsin.store.sql.common.idempotency_keys import (
+    delete_request,
+    find_duplicate_request,
+    store_request,
+)
+from tocsin.store.sql.common.rows import Row, job_row
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 
 
 class BatchConflict(Exception):

@@ -25,10 +25,10 @@ from tocsin.store.sql.backfills.rows import record_backfill_results
 from tocsin.store.sql.common.rows import decode_execution_counts, dump_json
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies.work import note_changed_runs
-from tocsin.store.sql.executions.since_windows import advance_windows
 from tocsin.store.sql.executions.success_gaps import shorten_gaps
-from tocsin.store.sql.jobs.health import update_job_health
+from tocsin.store.sql.periods.since_windows import advance_windows
 from tocsin.store.sql.reliability.journal import append_results
+from tocsin.store.sql.results.job_health import update_job_health
 from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
 
 NO_NODE = ""

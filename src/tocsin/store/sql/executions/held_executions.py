@@ -8,10 +8,10 @@ from sqlalchemy import Connection, Text, cast, select, text
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.jobs.model import Job
+from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row, execution_from_row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.tables import CLAIMED, executions
-from tocsin.store.sql.jobs.cache import JobCache
 from tocsin.store.sql.jobs.tables import jobs
 
 log = structlog.stdlib.get_logger("tocsin.store")

@@ -11,9 +11,9 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.sizes import LARGE_SIZE, decoded_size
 from tocsin.store.port.write_cost import JOBS_PER_READ
-from tocsin.store.sql.alerts.policy_cache import PolicyCache
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, id_chunks, sorted_chunks
+from tocsin.store.sql.common.policy_cache import PolicyCache
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.jobs.tables import jobs as job_table
