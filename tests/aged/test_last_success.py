@@ -15,9 +15,10 @@ from tocsin.domain.executions.model import Reason, State
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.instant import format_instant
 from tocsin.store.sql.common import scans
+from tocsin.store.sql.executions.missing_history import MOVING_UNTIL_KEY
 from tocsin.store.sql.executions.success_gaps import find_gap, store_gap
 from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.maintenance.retention import MOVING_UNTIL_KEY, rewind_positions
+from tocsin.store.sql.maintenance.retention import rewind_positions
 
 pytestmark = pytest.mark.smoke
 

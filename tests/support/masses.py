@@ -17,8 +17,8 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.targets.http import HttpTarget
 from tocsin.node import databases
 from tocsin.store.port import NewJob
-from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, execution_row
-from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.common.rows import execution_row
+from tocsin.store.sql.executions.tables import EXECUTION_COLUMNS, executions
 from tocsin.store.sql.jobs.tables import health
 
 FEW = 25

@@ -8,9 +8,9 @@ from typing import Any, TypeVar
 from sqlalchemy import Connection
 
 from tocsin.store.sql.common.job_cache import JobCache
-from tocsin.store.sql.common.rows import PAUSE_COLUMNS
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.tables import facts
+from tocsin.store.sql.jobs.columns import PAUSE_COLUMNS
 from tocsin.store.sql.jobs.tables import job_capabilities
 from tocsin.store.sql.pools.tables import pool_entries
 from tocsin.store.sql.store import SqlStore

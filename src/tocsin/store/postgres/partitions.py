@@ -20,8 +20,9 @@ from tocsin.store.postgres.autovacuum import suspend_autovacuum
 from tocsin.store.postgres.errors import unwrap_driver_error
 from tocsin.store.postgres.statements import database_time, raw_connection
 from tocsin.store.sql.common.metadata_keys import swap_metadata
+from tocsin.store.sql.executions.missing_history import MOVING_UNTIL_KEY, moving_until
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL
-from tocsin.store.sql.maintenance.retention import MOVING_UNTIL_KEY, lock_position, moving_until
+from tocsin.store.sql.maintenance.retention import lock_position
 from tocsin.store.sql.reliability.progress import load_progress
 
 log = structlog.stdlib.get_logger("tocsin.store")

@@ -15,16 +15,18 @@ from tocsin.domain.jobs.sizes import LARGE_SIZE
 from tocsin.store.postgres.arrays import JSON_LINES, column_types, unnest_sql
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.claims.candidates import CLAIM_CONDITIONS
-from tocsin.store.sql.common.rows import (
-    CLAIMED_COLUMNS,
-    CLAIMED_VALUES,
-    EXECUTION_COLUMNS,
-    JOB_COLUMNS,
-    READ_JOB_SQL,
-)
+from tocsin.store.sql.common.rows import CLAIMED_COLUMNS, CLAIMED_VALUES
 from tocsin.store.sql.common.statements import RESULT_COLUMNS, SUCCESS_COLUMNS
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
-from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, QUEUED, WAITING, executions
+from tocsin.store.sql.executions.tables import (
+    EXECUTION_COLUMNS,
+    LIVE,
+    PAST_PARENTS,
+    QUEUED,
+    WAITING,
+    executions,
+)
+from tocsin.store.sql.jobs.columns import JOB_COLUMNS, READ_JOB_SQL
 from tocsin.store.sql.jobs.tables import jobs, timers
 
 LOOK_AHEAD = 1_000

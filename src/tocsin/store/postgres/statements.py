@@ -63,13 +63,7 @@ from tocsin.store.postgres.queries import (
 )
 from tocsin.store.postgres.reports import PostgresReportStatements
 from tocsin.store.sql.common.ids import duplicate_ids, is_id, min_id_at_time
-from tocsin.store.sql.common.rows import (
-    JOB_COLUMNS,
-    Row,
-    execution_row,
-    first_claim_row,
-    is_first_claim,
-)
+from tocsin.store.sql.common.rows import Row, execution_row, first_claim_row, is_first_claim
 from tocsin.store.sql.common.statements import (
     ClaimExclusions,
     DueTimer,
@@ -79,6 +73,7 @@ from tocsin.store.sql.common.statements import (
     WriteOutcome,
     earliest_due,
 )
+from tocsin.store.sql.jobs.columns import JOB_COLUMNS
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

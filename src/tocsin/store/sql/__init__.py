@@ -2,5 +2,6 @@
 
 In a folder, ``store`` implements the subject's protocol of ``store.port``, ``tables`` defines its
 tables, and ``rows`` converts them. ``common`` has the transaction and the order of its locks.
-``executions.finished_runs`` lists everything that follows from a finished run.
+``claims``, ``changes`` and ``results`` have the transactions that span subjects. The order in which
+folders may import each other is in ``pyproject.toml``.
 """

@@ -9,15 +9,17 @@ from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.jobs.sizes import LARGE_SIZE
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.claims.candidates import CLAIM_CONDITIONS
-from tocsin.store.sql.common.rows import (
-    CLAIMED_COLUMNS,
-    CLAIMED_VALUES,
-    EXECUTION_COLUMNS,
-    JOB_COLUMNS,
-    READ_JOB_SQL,
-)
+from tocsin.store.sql.common.rows import CLAIMED_COLUMNS, CLAIMED_VALUES
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS_SQL
-from tocsin.store.sql.executions.tables import CLAIMED, LIVE, PAST_PARENTS, QUEUED, WAITING
+from tocsin.store.sql.executions.tables import (
+    CLAIMED,
+    EXECUTION_COLUMNS,
+    LIVE,
+    PAST_PARENTS,
+    QUEUED,
+    WAITING,
+)
+from tocsin.store.sql.jobs.columns import JOB_COLUMNS, READ_JOB_SQL
 from tocsin.store.sql.jobs.tables import timers
 
 LOOK_AHEAD = 1_000

@@ -17,14 +17,7 @@ from tocsin.domain.claims.misfire_and_overlap import LiveCounts, Timer
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.common.ids import duplicate_ids, min_id_at_time
-from tocsin.store.sql.common.rows import (
-    EXECUTION_COLUMNS,
-    READ_JOB_COLUMNS,
-    Row,
-    execution_row,
-    first_claim_row,
-    is_first_claim,
-)
+from tocsin.store.sql.common.rows import Row, execution_row, first_claim_row, is_first_claim
 from tocsin.store.sql.common.statements import (
     ClaimExclusions,
     DueTimer,
@@ -34,6 +27,8 @@ from tocsin.store.sql.common.statements import (
     WriteOutcome,
     earliest_due,
 )
+from tocsin.store.sql.executions.tables import EXECUTION_COLUMNS
+from tocsin.store.sql.jobs.columns import READ_JOB_COLUMNS
 from tocsin.store.sqlite.batches import LARGE, BatchStatement, fetch_all
 from tocsin.store.sqlite.queries import (
     ADD_TO_COUNTER,

@@ -12,12 +12,12 @@ from tocsin.domain.reliability.period import Day
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.outbox import QueuedSummary
 from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_check
-from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.alerts.signals import lock_incidents
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.reliability.tables import reliability_digests as digests
+from tocsin.store.sql.resources.lookup import load_documents
 
 _SUMMARY = StructCodec(ReportSummary)
 _PENDING = digests.c.due_at.is_not(None)

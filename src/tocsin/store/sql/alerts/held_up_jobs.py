@@ -6,14 +6,14 @@ from sqlalchemy import Connection, bindparam, exists, select, text, update
 
 from tocsin.domain.alerts.blocked_runs import held_up_signal
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.signals import add_signals
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.tables import UNREPORTED, parent_waits
 from tocsin.store.sql.dependencies.work import lock_dependencies
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
-from tocsin.store.sql.monitors.rows import SUBJECT
 
 _wait, _member = parent_waits.c, incident_subjects.c
 _DOWN_PARENTS = select(_member.data).where(

@@ -8,13 +8,12 @@ from tocsin.domain.alerts.incident import Subject
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import HOUR, Millis
 from tocsin.store.port import ExecutionQuery
+from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.tables import incident_subjects
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.scans import find_scan_end
-from tocsin.store.sql.executions.listing import select_in_index_order
-from tocsin.store.sql.executions.store import WITHOUT_BODIES
+from tocsin.store.sql.executions.listing import WITHOUT_BODIES, select_in_index_order
 from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.monitors.rows import SUBJECT
 
 _STATES = (State.CANCELLED, State.FAILED, State.SKIPPED)
 

@@ -24,12 +24,12 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery, IncidentQuery, IncidentView
 from tocsin.store.port.page import Page
 from tocsin.store.sql.alerts.incidents import load_incident_views, query_incidents
+from tocsin.store.sql.alerts.rows import DELIVERY, SUBJECT
 from tocsin.store.sql.alerts.tables import OPEN, deliveries, incident_subjects, incidents, notices
 from tocsin.store.sql.common.ids import FIRST_ID, LAST_ID, is_id, min_id_at_time
 from tocsin.store.sql.common.json_fields import json_equals, json_includes
 from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.scans import build_page, find_scan_end
-from tocsin.store.sql.monitors.rows import DELIVERY, SUBJECT
 
 _OWN = incident_subjects.alias("own").c
 

@@ -15,9 +15,9 @@ from tocsin.domain.instant import MINUTE, Millis
 from tocsin.store.sql.alerts.incidents import save_incidents, save_memberships
 from tocsin.store.sql.alerts.inputs import load_subjects
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.rows import INCIDENT, SUBJECT
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
 from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED
 
 BATCH = 200

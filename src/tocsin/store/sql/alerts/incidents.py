@@ -21,12 +21,12 @@ from tocsin.store.sql.alerts.outbox_rows import (
     schedule_channel_check,
 )
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.rows import INCIDENT, SUBJECT
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, incidents, notices
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitors.rows import INCIDENT, SUBJECT
 
 REVIEW_MARGIN: Millis = 10 * SECOND
 """Whoever requested a review may have read the clock this much later than the next writer."""

@@ -17,6 +17,7 @@ from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis, format_instant
 from tocsin.store.sql.access.tables import audit
 from tocsin.store.sql.alerts.incidents import query_incidents
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.rows import INCIDENT, PROBLEM, SUBJECT
 from tocsin.store.sql.alerts.tables import OPEN, STILL_DOWN, incident_subjects, incidents
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
@@ -25,7 +26,7 @@ from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.components.tables import component_problems
 from tocsin.store.sql.jobs.tables import NOT_DELETED, job_tags, jobs
-from tocsin.store.sql.monitors.rows import INCIDENT, PROBLEM, SUBJECT, monitor_from_row
+from tocsin.store.sql.monitors.rows import monitor_from_row
 from tocsin.store.sql.monitors.tables import monitors
 
 log = structlog.stdlib.get_logger("tocsin.store")

@@ -17,6 +17,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.store.sql.alerts.policies import StoredPolicies
+from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.tables import (
     NOT_RECOVERED,
     STILL_DOWN,
@@ -26,14 +27,13 @@ from tocsin.store.sql.alerts.tables import (
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.job_cache import JobCache
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.deferred.rows import load_attempts
-from tocsin.store.sql.executions.held_executions import try_decode_execution
+from tocsin.store.sql.executions.missing_history import load_successes_since
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.jobs.deadlines import lost_periods
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
-from tocsin.store.sql.maintenance.retention import load_successes_since
-from tocsin.store.sql.monitors.rows import SUBJECT
 from tocsin.store.sql.pools.max_wait_alerts import PoolWaits
 
 RECENT = 20

@@ -40,6 +40,7 @@ from tocsin.store.sql.alerts.incidents import (
     save_incidents,
 )
 from tocsin.store.sql.alerts.outbox_rows import (
+    NEXT_DUE,
     OF_CHANNEL,
     entry_from_row,
     entry_row,
@@ -66,7 +67,6 @@ from tocsin.store.sql.alerts.tables import (
 from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.maintenance.pending_work import NEXT_DUE
 
 _DUE_CHANNELS = (
     select(channel_states.c.namespace, channel_states.c.channel)

@@ -12,12 +12,19 @@ from tocsin.domain.alerts.due_notifications import OutboxEntry, build_notified_s
 from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.instant import Millis
-from tocsin.store.sql.alerts.tables import HAS_PENDING, channel_states, notices, output_messages
+from tocsin.store.sql.alerts.tables import (
+    HAS_PENDING,
+    HAS_WORK,
+    channel_states,
+    notices,
+    output_messages,
+)
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.rows import sanitize_text
+from tocsin.store.sql.common.scans import select_minimum
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.reliability.tables import reliability_digests as digests
 
 _ENTRY = StructCodec(OutboxEntry)
@@ -57,6 +64,8 @@ _RETRY_OUTPUT = (
     .where(output_messages.c.channel == bindparam("to"), output_messages.c.due_at > bindparam("at"))
     .values(due_at=bindparam("at"))
 )
+
+NEXT_DUE = select_minimum(channel_states.c.due_at, HAS_WORK)
 
 
 def lock_outbox_rows(conn: Connection, incident_ids: Collection[str]) -> dict[str, dict[str, Any]]:

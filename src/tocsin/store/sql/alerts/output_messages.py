@@ -18,15 +18,15 @@ from tocsin.domain.jobs.model import Job
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.outbox import QueuedOutput
 from tocsin.store.sql.alerts.outbox_rows import load_channels, schedule_channel_check
-from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.alerts.signals import lock_incidents
 from tocsin.store.sql.alerts.tables import output_messages
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.jobs.streaming import load_jobs
-from tocsin.store.sql.monitors.rows import StructCodec
+from tocsin.store.sql.resources.lookup import load_documents
 
 _OUTPUT = StructCodec(RunOutput)
 

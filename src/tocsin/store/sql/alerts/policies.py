@@ -1,12 +1,11 @@
 """Loading of alert policies from rules, silences and channels."""
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from functools import cache
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 import structlog
-from sqlalchemy import Connection, Executable, Text, bindparam, cast, func, literal, select
+from sqlalchemy import Connection, Text, bindparam, cast, func, select
 from typing_extensions import override
 
 from tocsin.domain.alerts.board import DailyWindow
@@ -19,11 +18,10 @@ from tocsin.domain.alerts.rules_and_silences import (
     Silence,
 )
 from tocsin.domain.schedule.zones import zone_offsets
-from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.policy_cache import CachedPolicy, PolicyCache
 from tocsin.store.sql.common.rows import UNREADABLE, load_json, sanitize_text
-from tocsin.store.sql.resources.owner_records import load_record
 from tocsin.store.sql.resources.tables import documents
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -163,37 +161,3 @@ def _parse_silence(name: str, data: Mapping[str, Any]) -> Silence:
     if silence.recurring is not None:
         zone_offsets(silence.recurring.timezone)  # Raises if the time zone is unknown.
     return silence
-
-
-@cache
-def _select_documents(kinds: tuple[DocumentKind, ...], columns: tuple[str, ...]) -> Executable:
-    """Return the query with a parameter for each column. Building it costs more than running it."""
-    return (
-        select(documents)
-        .where(documents.c.kind.in_([literal(kind.value) for kind in kinds]))
-        .where(*(documents.c[column] == bindparam(column) for column in columns))
-        .order_by(documents.c.kind, documents.c.namespace, documents.c.name)
-    )
-
-
-def load_documents(
-    conn: Connection, namespace: str | None, *kinds: DocumentKind, name: str | None = None
-) -> Sequence[Document]:
-    """Load documents of the given kinds, ordered by kind, namespace and name."""
-    given = {"namespace": namespace, "name": name}
-    filters = {column: sanitize_text(text) for column, text in given.items() if text is not None}
-    query = _select_documents(kinds, tuple(filters))
-    return [
-        Document(
-            kind=DocumentKind(row.kind),
-            namespace=row.namespace,
-            name=row.name,
-            version=row.version,
-            created_at=row.created_at,
-            updated_at=row.updated_at,
-            enabled=bool(row.enabled),
-            data=load_record(conn, row) if row.kind == DocumentKind.OWNER else load_json(row.data),
-            sealed=row.sealed,
-        )
-        for row in conn.execute(query, filters)
-    ]

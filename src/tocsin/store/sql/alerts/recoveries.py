@@ -16,16 +16,16 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.recovery import backfill_counts, makes_up_for, stands_for
 from tocsin.store.sql.alerts.job_activity import RECENT, find_unrecovered
+from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.signals import add_signals, find_alerting_subjects
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.period_runs import load_skipped_ranges
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions
-from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.deadlines import (
     add_lost_periods,
     clear_deadlines,
@@ -35,7 +35,7 @@ from tocsin.store.sql.jobs.deadlines import (
 )
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
-from tocsin.store.sql.monitors.rows import SUBJECT
+from tocsin.store.sql.jobs.views import last_planned_fire
 from tocsin.store.sql.periods.reader import read_periods_in
 
 _row = executions.c

@@ -12,7 +12,9 @@ from sqlalchemy import Connection, bindparam, delete, exists, func, literal_colu
 from tocsin.domain.alerts.grouping import JobPauseRequest
 from tocsin.domain.alerts.signal import Signal
 from tocsin.domain.instant import Millis
+from tocsin.store.sql.alerts.rows import SIGNAL
 from tocsin.store.sql.alerts.tables import STILL_DOWN, incident_subjects, job_deadlines, signals
+from tocsin.store.sql.common.codecs import Codec
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, sorted_chunks
 from tocsin.store.sql.common.metadata_keys import lock_metadata
@@ -20,7 +22,6 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
 from tocsin.store.sql.dependencies.tables import job_parents
 from tocsin.store.sql.jobs.tables import FAILING, health
-from tocsin.store.sql.monitors.rows import SIGNAL, Codec
 
 LAST_INCIDENT = "last_incident"
 """The metadata key for the number of the newest incident."""

@@ -50,7 +50,8 @@ from tocsin.store.sql.alerts.incidents import (
     save_incidents,
 )
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
-from tocsin.store.sql.alerts.policies import StoredPolicies, load_documents, load_policies
+from tocsin.store.sql.alerts.policies import StoredPolicies, load_policies
+from tocsin.store.sql.alerts.rows import DELIVERY
 from tocsin.store.sql.alerts.signals import (
     FULL_SWEEP_AT,
     add_signals,
@@ -84,9 +85,9 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.maintenance.pending_work import NEXT_ALARM
-from tocsin.store.sql.monitors.rows import DELIVERY
 from tocsin.store.sql.pools import entries
 from tocsin.store.sql.reliability.incidents import archive_incidents
+from tocsin.store.sql.resources.lookup import load_documents
 
 BATCH = 500
 """Maximum subjects whose stored signals one transaction processes."""

@@ -13,7 +13,7 @@ from sqlalchemy import Connection, bindparam, exists, func, or_, select, text, u
 
 from tocsin.domain.alerts.incident import Subject, SubjectKind, Trouble
 from tocsin.domain.alerts.incident_lifecycle import ONE_OFF_EXPIRY
-from tocsin.domain.alerts.job_deadlines import START_WITHIN, grace_after_outage
+from tocsin.domain.alerts.job_deadlines import START_WITHIN
 from tocsin.domain.alerts.job_signals import failure_signal
 from tocsin.domain.alerts.monitor_signals import rebuild_down_signal
 from tocsin.domain.alerts.overdue_jobs import check_job
@@ -24,9 +24,6 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.jobs.model import JobStatus
-from tocsin.domain.monitors.model import SHORTEST_OUTAGE
-from tocsin.domain.monitors.state import Outage
-from tocsin.store.port.monitors import LAST_AVAILABLE_AT
 from tocsin.store.sql.alerts.incidents import request_review
 from tocsin.store.sql.alerts.job_activity import load_activities, load_recent_executions
 from tocsin.store.sql.alerts.policies import load_policies
@@ -50,7 +47,6 @@ from tocsin.store.sql.alerts.tables import (
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.json_fields import json_equals, json_has_array
-from tocsin.store.sql.common.metadata_keys import get_metadata
 from tocsin.store.sql.common.policy_cache import PolicyCache
 from tocsin.store.sql.common.rows import parse_stored_tags
 from tocsin.store.sql.common.transaction import Transaction
@@ -61,8 +57,9 @@ from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks, update_deadline
 from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 from tocsin.store.sql.monitors.listing import IS_ALERTING
+from tocsin.store.sql.monitors.outages import has_caught_up_after_outage
 from tocsin.store.sql.monitors.rows import MONITOR_STATE, monitor_from_row
-from tocsin.store.sql.monitors.tables import NOT_UP, monitors, outages, watches
+from tocsin.store.sql.monitors.tables import NOT_UP, monitors, watches
 from tocsin.store.sql.pools.max_wait_alerts import PoolWaits
 
 log = structlog.stdlib.get_logger("tocsin.store")
@@ -115,7 +112,6 @@ _DELAYED = _select_unchecked_work(or_(executions.c.owner.is_(None), executions.c
 _DEADLINES = select(job_deadlines).where(
     text(UNCHECKED), job_deadlines.c.check_at <= bindparam("now")
 )
-_LAST_OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(2)
 
 _FAILING_JOBS = select(health).where(
     text(FAILING),
@@ -360,12 +356,3 @@ def upgrade_legacy_incidents(tx: Transaction, ids: Sequence[str], _now: Millis) 
     """Schedule version 0.1 incidents for re-evaluation, which rewrites them in the new format."""
     lock_incidents(tx.conn)
     request_review(tx, incidents.c.id.in_(ids))
-
-
-def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
-    """Return whether the nodes have had time to start the runs that an outage delayed."""
-    running_at = get_metadata(conn, LAST_AVAILABLE_AT)
-    if running_at is None or now - int(running_at) > SHORTEST_OUTAGE:
-        return False  # An outage has just ended, and is not recorded yet.
-    recent = [Outage(start=start, end=end) for start, end in conn.execute(_LAST_OUTAGES)]
-    return not recent or abs(now - recent[0].end) >= grace_after_outage(*recent)

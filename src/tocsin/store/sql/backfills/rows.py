@@ -10,11 +10,11 @@ from tocsin.domain.executions.model import Execution, Reason, State
 from tocsin.domain.executions.since_windows import window_includes
 from tocsin.domain.periods.state import PeriodState
 from tocsin.store.sql.backfills.tables import OPEN, backfills
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
-from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.periods.reader import read_periods_in
 
 BACKFILL = StructCodec(Backfill)

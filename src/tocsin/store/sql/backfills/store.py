@@ -36,10 +36,11 @@ from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.expected_releases import load_expected_releases
 from tocsin.store.sql.dependencies.work import note_changed_runs
-from tocsin.store.sql.executions.store import WITHOUT_BODIES
+from tocsin.store.sql.executions.listing import WITHOUT_BODIES
 from tocsin.store.sql.executions.tables import LIVE, PAST_PARENTS, executions
 from tocsin.store.sql.executions.trigger_bodies import store_bodies
-from tocsin.store.sql.executions.unfinished import READ_JOB, write_cancellations
+from tocsin.store.sql.executions.unfinished import write_cancellations
+from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.periods.since_windows import begin_windows

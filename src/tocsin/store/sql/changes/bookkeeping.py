@@ -13,16 +13,12 @@ from tocsin.store.port import NewJob, StorageLimits
 from tocsin.store.port.jobs import name_taken_problem
 from tocsin.store.sql.calendars.stale_copies import require_current_calendars
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.rows import (
-    JOB_COLUMNS,
-    Row,
-    storable_job_tags,
-    timer_row,
-)
+from tocsin.store.sql.common.rows import Row, storable_job_tags, timer_row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.dependencies.work import note_new_jobs
+from tocsin.store.sql.jobs.columns import JOB_COLUMNS
 from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import job_capabilities, jobs
 from tocsin.store.sql.stats import counters

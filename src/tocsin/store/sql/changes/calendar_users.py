@@ -30,7 +30,7 @@ from tocsin.store.sql.common.rows import dump_json, job_from_row, timer_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import lock_dependencies
 from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.executions.unfinished import READ_JOB
+from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.tables import NOT_DELETED, jobs, timers
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches

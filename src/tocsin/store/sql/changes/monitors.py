@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from sqlalchemy import bindparam, delete, select, update
+from sqlalchemy import bindparam, delete, update
 
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
@@ -34,6 +34,7 @@ from tocsin.store.sql.monitors.reports import (
     delete_monitor_history,
 )
 from tocsin.store.sql.monitors.rows import (
+    FIND_MONITORS,
     MONITOR_STATE,
     decode_monitor,
 )
@@ -45,9 +46,6 @@ from tocsin.store.sql.monitors.tables import (
 from tocsin.store.sql.reliability.uptime import archive_monitor
 
 # Prebuilt: building these statements takes longer than running them.
-FIND_MONITORS = select(monitors, watches.c.reports, watches.c.data).join_from(
-    monitors, watches, watches.c.monitor_id == monitors.c.id
-)
 LOCK_MONITORS = FIND_MONITORS.with_for_update(of=watches)
 UPDATE_STATE = update(watches).where(watches.c.monitor_id == bindparam("key"))
 

@@ -30,19 +30,13 @@ from tocsin.store.sql.changes.bookkeeping import (
 )
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.rows import (
-    PAUSE_COLUMNS,
-    dump_json,
-    job_from_row,
-    job_row,
-    load_json,
-    timer_row,
-)
+from tocsin.store.sql.common.rows import dump_json, job_from_row, job_row, load_json, timer_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.jobs.batch_lock import (
     find_unfinished_batch,
     require_no_unfinished_batch,
 )
+from tocsin.store.sql.jobs.columns import PAUSE_COLUMNS
 from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import job_batch_sections
 from tocsin.store.sql.jobs.tables import jobs as job_table

@@ -10,9 +10,9 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.store.port import OVERDUE_AFTER, ClaimRequest, ClaimScope, newest_work_quota
-from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
+from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.common.statements import ClaimExclusions, DueTimer, Statements
-from tocsin.store.sql.executions.tables import WAITING, executions
+from tocsin.store.sql.executions.tables import EXECUTION_COLUMNS, WAITING, executions
 from tocsin.store.sql.jobs.tables import timers as timer_table
 from tocsin.store.sql.operations.rows import HAS_JOB_CHANGES
 

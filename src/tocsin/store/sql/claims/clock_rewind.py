@@ -22,11 +22,10 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import Cursor, RewindPlanner
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.job_cache import JobCache
-from tocsin.store.sql.common.rows import timer_row
+from tocsin.store.sql.common.rows import timer_row, try_decode_execution
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.tables import requests
 from tocsin.store.sql.deferred.rows import rewind_attempts
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL, WAITING, executions, job_windows
 from tocsin.store.sql.jobs.tables import jobs, timers
 from tocsin.store.sql.maintenance.retention import rewind_positions

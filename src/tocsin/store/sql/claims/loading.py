@@ -18,11 +18,11 @@ from tocsin.store.sql.claims.candidates import (
     order_candidates,
     read_due_work,
 )
-from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, EXECUTION_WIDTH
+from tocsin.store.sql.common.rows import EXECUTION_WIDTH, try_decode_execution
 from tocsin.store.sql.common.statements import DueTimer
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.payload_budget import PayloadBudget
+from tocsin.store.sql.executions.tables import EXECUTION_COLUMNS
 from tocsin.store.sql.executions.unfinished import (
     load_planned_fire_times,
     postpone_unprocessable_work,

@@ -27,13 +27,10 @@ from tocsin.store.sql.claims.duplicate_results import (
 from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
 from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.ids import id_chunks
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.statements import WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.held_executions import (
-    load_claimed_rows,
-    load_jobs_for_rows,
-    try_decode_execution,
-)
+from tocsin.store.sql.executions.held_executions import load_claimed_rows, load_jobs_for_rows
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.executions.trigger_bodies import read_bodies
 from tocsin.store.sql.executions.unfinished import write_attempts

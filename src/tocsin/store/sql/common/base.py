@@ -115,3 +115,15 @@ def read_method(
         return await self._db.read(lambda conn: query(conn, *args, **kwargs))
 
     return method
+
+
+def write_method(
+    work: Callable[Concatenate[Transaction, P], T],
+) -> Callable[Concatenate[StoreBase, P], Coroutine[Any, Any, T]]:
+    """Like ``read_method``, for a write transaction."""
+
+    @wraps(work)
+    async def method(self: StoreBase, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._write(lambda tx: work(tx, *args, **kwargs))
+
+    return method

@@ -4,24 +4,25 @@ from collections.abc import Iterable, Sequence
 from threading import Lock
 
 import structlog
-from sqlalchemy import Connection, select
+from sqlalchemy import Connection, column, select, table
 
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.sizes import LARGE_SIZE, decoded_size
 from tocsin.store.port.write_cost import JOBS_PER_READ
+from tocsin.store.sql.common.columns import Id
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, id_chunks, sorted_chunks
 from tocsin.store.sql.common.policy_cache import PolicyCache
 from tocsin.store.sql.common.rows import Row, job_from_row, job_with_status
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.jobs.tables import jobs as job_table
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
 
-_NAMESPACES = select(job_table.c.id, job_table.c.namespace).where(in_ids(job_table.c.id))
+_job = table("jobs", column("id", Id), column("namespace")).c
+_NAMESPACES = select(_job.id, _job.namespace).where(in_ids(_job.id))
 
 
 def row_size(row: Row) -> int:

@@ -27,8 +27,6 @@ from tocsin.domain.stats.counters import ExecutionCounters
 from tocsin.domain.targets.http import EncodedBody
 from tocsin.store.port import IdempotentRequest, Node
 from tocsin.store.sql.common.tables import requests
-from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, jobs
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
@@ -37,26 +35,8 @@ Row: TypeAlias = Sequence[Any]
 UNREADABLE = (ValueError, KeyError, TypeError, AttributeError)
 """The errors raised by decoding corrupt JSON."""
 
-PAUSE_COLUMNS = ("paused_version", "paused_at", "paused_until", "skipped_fire_at")
-"""Columns that are null in a new job, and so are left out of inserts."""
-JOB_COLUMNS = tuple(column.name for column in jobs.columns if column.name not in PAUSE_COLUMNS)
-READ_JOB_COLUMNS = (
-    "id",
-    "namespace",
-    "name",
-    "status",
-    "version",
-    "created_at",
-    "updated_at",
-    "spec",
-    *PAUSE_COLUMNS,
-)
-"""The columns needed to decode a job; the status is ``EFFECTIVE_STATUS``."""
-READ_JOB_SQL = ", ".join(
-    f"{EFFECTIVE_STATUS} AS status" if name == "status" else name for name in READ_JOB_COLUMNS
-)
-EXECUTION_COLUMNS = tuple(column.name for column in executions.columns)
-EXECUTION_WIDTH = len(EXECUTION_COLUMNS)
+EXECUTION_WIDTH = 25
+"""The number of ``EXECUTION_COLUMNS``."""
 
 _BY_STATE = {state.value: state for state in State}
 _BY_REASON: dict[str | None, Reason | None] = {None: None} | {
@@ -399,3 +379,12 @@ def request_row(request: IdempotentRequest) -> dict[str, Any]:
 def request_from_row(row: Mapping[str, Any]) -> IdempotentRequest:
     """Decode a ``requests`` row."""
     return IdempotentRequest(**{**row, "result": load_json(row["result"])})
+
+
+def try_decode_execution(row: Row) -> Execution | None:
+    """Decode an execution row, or log the error and return ``None``."""
+    try:
+        return execution_from_row(row)
+    except StoreCorrupt as error:
+        log.error("execution.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
+        return None

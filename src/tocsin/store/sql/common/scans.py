@@ -7,9 +7,10 @@ short or empty, and its cursor is the last row that was examined.
 from collections.abc import Callable, Sequence
 from typing import Any, TypeVar
 
-from sqlalchemy import Connection, Select, literal_column
+from sqlalchemy import Column, ColumnElement, Connection, Select, func, literal_column, select, text
 
 from tocsin.store.port import Page
+from tocsin.store.sql.common.rows import fold_case
 
 T = TypeVar("T")
 
@@ -40,3 +41,16 @@ def build_page(
     """Build a page from the first matches of a scan: one more than ``limit`` if there are more."""
     last = id_of(found[limit - 1]) if len(found) > limit else scan_end
     return Page(items=found[:limit], next=None if last is None else (last,))
+
+
+def contains_text(conn: Connection, column: ColumnElement[str], part: str) -> ColumnElement[bool]:
+    """Build the condition that a case-folded search column contains a text."""
+    # Avoid LIKE, which has wildcards and a pattern length limit.
+    position = func.instr if conn.dialect.name == "sqlite" else func.strpos
+    return position(column, fold_case(part)) > 0
+
+
+def select_minimum(column: Column[Any], condition: str) -> Select[Any]:
+    """Select the lowest value in a partial index."""
+    # With a bound LIMIT parameter, PostgreSQL would replan each time.
+    return select(column).where(text(condition)).order_by(column).limit(literal_column("1"))

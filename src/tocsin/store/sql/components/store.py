@@ -6,6 +6,7 @@ from typing_extensions import override
 from tocsin.domain.components.tracking import ProblemChanges
 from tocsin.domain.instant import Millis
 from tocsin.store.port.components import ComponentStore, StoredProblems
+from tocsin.store.sql.alerts.rows import PROBLEM
 from tocsin.store.sql.alerts.signals import add_signals, lock_incidents
 from tocsin.store.sql.alerts.sweep import last_incident_end
 from tocsin.store.sql.common.base import StoreBase, engine_transaction, read_transaction
@@ -13,7 +14,6 @@ from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.components.tables import component_problems
-from tocsin.store.sql.monitors.rows import PROBLEM
 
 _ALL = select(component_problems, last_incident_end(component_problems.c.id).label("left_at"))
 

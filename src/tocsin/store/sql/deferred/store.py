@@ -72,8 +72,8 @@ from tocsin.store.sql.results.deferred_runs import (
     write_runs,
 )
 from tocsin.store.sql.results.finished_runs import record_outcomes
+from tocsin.store.sql.runners.rows import load_namespace_runners
 from tocsin.store.sql.runners.run_requests import answer_requests
-from tocsin.store.sql.runners.store import load_namespace_runners
 
 log = structlog.stdlib.get_logger("tocsin.store")
 

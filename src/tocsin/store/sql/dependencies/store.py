@@ -19,6 +19,8 @@ from tocsin.store.port.dependencies import (
     DependencyStore,
     FollowerCursor,
 )
+from tocsin.store.sql.changes.jobs import NO_STORAGE_LIMITS, change_job
+from tocsin.store.sql.changes.large_writes import SqlLargeWrites
 from tocsin.store.sql.common.base import read_method, read_transaction
 from tocsin.store.sql.common.transaction import DependencyWork, Transaction
 from tocsin.store.sql.dependencies import wakeups
@@ -40,10 +42,8 @@ from tocsin.store.sql.dependencies.work import (
     lock_dependencies,
 )
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
-from tocsin.store.sql.executions.unfinished import last_planned_fire
-from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
 from tocsin.store.sql.jobs.streaming import load_jobs
-from tocsin.store.sql.jobs.views import load_job_views
+from tocsin.store.sql.jobs.views import last_planned_fire, load_job_views
 from tocsin.store.sql.results.parent_waits import (
     WAITS_PER_TRANSACTION,
     WaitResolver,
@@ -59,7 +59,7 @@ EDITS_PER_TRANSACTION = 100
 """Children that follow edits in one transaction; fewer if they or their parents are large."""
 
 
-class SqlDependencies(SqlJobs, DependencyStore):
+class SqlDependencies(SqlLargeWrites, DependencyStore):
     """The SQL implementation of ``DependencyStore``."""
 
     @override
@@ -224,7 +224,7 @@ class SqlDependencies(SqlJobs, DependencyStore):
         if (change := plan_follow(view, parents, now=now, last_planned=last)) is None:
             return True
         try:
-            ended = self._change_job(
+            ended = change_job(
                 tx,
                 change.job,
                 if_version=job.version,

@@ -15,9 +15,9 @@ from tocsin.domain.targets.description import AttemptDescription
 from tocsin.domain.targets.registry import UnknownTarget
 from tocsin.store.sql.common.ids import id_chunks
 from tocsin.store.sql.common.job_cache import JobCache
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.deferred.rows import load_last_attempts
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.output import read_output_end
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.streaming import load_jobs

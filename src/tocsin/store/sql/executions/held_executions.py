@@ -2,20 +2,14 @@
 
 from collections.abc import Sequence
 
-import structlog
 from sqlalchemy import Connection, Text, cast, select, text
 
-from tocsin.domain.errors import StoreCorrupt
-from tocsin.domain.executions.model import Execution
 from tocsin.domain.jobs.model import Job
 from tocsin.store.sql.common.job_cache import JobCache
-from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row, execution_from_row
+from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.tables import CLAIMED, executions
 from tocsin.store.sql.jobs.tables import jobs
-
-log = structlog.stdlib.get_logger("tocsin.store")
-
 
 _SORTED = cast(executions.c.id, Text)
 """The cast forces a sort instead of a full primary key scan."""
@@ -50,12 +44,3 @@ def load_jobs_for_rows(
     """Load the jobs of claimed execution rows, omitting unreadable jobs."""
     versions = {row[1]: row[EXECUTION_WIDTH] for row in rows if row[EXECUTION_WIDTH] is not None}
     return cache.load(conn, statements, list(versions.items()))
-
-
-def try_decode_execution(row: Row) -> Execution | None:
-    """Decode an execution row, or log the error and return ``None``."""
-    try:
-        return execution_from_row(row)
-    except StoreCorrupt as error:
-        log.error("execution.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
-        return None

@@ -11,8 +11,8 @@ from sqlalchemy import Connection, Result, literal_column, select
 
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, EXECUTION_WIDTH, Row
-from tocsin.store.sql.executions.tables import executions
+from tocsin.store.sql.common.rows import EXECUTION_WIDTH, Row
+from tocsin.store.sql.executions.tables import EXECUTION_COLUMNS, executions
 
 FEW = 4
 """The most attempts that are read with their row."""

@@ -20,6 +20,7 @@ from sqlalchemy import (
     exists,
     func,
     literal,
+    null,
     select,
     text,
     tuple_,
@@ -63,6 +64,12 @@ _USED_TAG = (
 _GAP = select(success_gaps).where(success_gaps.c.job_id == bindparam("of"))
 
 _row = executions.c
+
+WITHOUT_BODIES = [
+    null().label(column.name) if column.name in {"attempts", "input"} else column
+    for column in executions.columns
+]
+"""The columns of an execution, with null for the large ones."""
 
 
 class Scan(NamedTuple):

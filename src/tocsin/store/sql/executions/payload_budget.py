@@ -14,10 +14,11 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.jobs.sizes import LARGE_SIZE
 from tocsin.store.port import Claim, ClaimRequest
 from tocsin.store.sql.common.job_cache import row_size
-from tocsin.store.sql.common.rows import EXECUTION_COLUMNS, Row
+from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.common.statements import DueTimer
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.executions.large_rows import complete_rows, unread_size
+from tocsin.store.sql.executions.tables import EXECUTION_COLUMNS
 
 MAX_READ = 2 << 20
 """No further payload is read at once after so many bytes. A definition counts for each run."""

@@ -28,7 +28,7 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.json_fields import json_ends_with, json_equals
 from tocsin.store.sql.common.planner_hints import Likely
-from tocsin.store.sql.executions.held_executions import try_decode_execution
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, executions
 
 WINDOWS_READ = 20

@@ -6,7 +6,6 @@ from dataclasses import replace
 from sqlalchemy import (
     Connection,
     bindparam,
-    null,
     select,
     text,
 )
@@ -45,21 +44,15 @@ from tocsin.store.sql.executions.tables import LIVE, executions
 from tocsin.store.sql.executions.trigger_bodies import read_body, store_bodies
 from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,
-    READ_JOB,
     count_for_admission,
     lock_unfinished_executions,
     write_cancellations,
 )
+from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.pools.entries import add_to_pool_queues, vacate_place
 from tocsin.store.sql.results.finished_runs import record_outcomes
-
-WITHOUT_BODIES = [
-    null().label(column.name) if column.name in {"attempts", "input"} else column
-    for column in executions.columns
-]
-"""The columns of an execution, with null for the large ones."""
 
 _ALL = 1 << 30
 """No limit. The runs that a cancelled job has left are in progress, so they are few."""

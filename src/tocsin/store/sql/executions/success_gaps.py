@@ -18,9 +18,9 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import FIRST_ID, LAST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.executions.listing import scan_state
+from tocsin.store.sql.executions.missing_history import moving_until
 from tocsin.store.sql.executions.tables import LIVE, UNSUCCESSFUL, executions, success_gaps
 from tocsin.store.sql.jobs.tables import jobs, timers
-from tocsin.store.sql.maintenance.retention import moving_until
 
 LATE_SUCCESS: Millis = HOUR // 2
 """A run that succeeds this long after its fire time may be in a gap."""

@@ -125,3 +125,6 @@ success_gaps = Table(
     Column("before_id", Id, nullable=False),
     sqlite_with_rowid=False,
 )
+
+
+EXECUTION_COLUMNS = tuple(column.name for column in executions.columns)

@@ -4,11 +4,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from sqlalchemy import (
-    ColumnElement,
     Connection,
     bindparam,
     func,
-    literal_column,
     select,
     text,
     tuple_,
@@ -23,27 +21,19 @@ from tocsin.domain.claims.misfire_and_overlap import (
 from tocsin.domain.claims.queue_limits import count_free_places
 from tocsin.domain.deferred import attempts as deferred
 from tocsin.domain.deferred.attempts import DeferredRun
-from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, close_execution
-from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.executions.model import Execution, Reason, State, close_execution
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import attempts_to_json
 from tocsin.domain.jobs.model import Job, Overlap
-from tocsin.store.sql.common.ids import FIRST_ID, is_id, min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.ids import FIRST_ID, sorted_chunks
 from tocsin.store.sql.common.row_batches import update_rows
-from tocsin.store.sql.common.rows import (
-    READ_JOB_COLUMNS,
-    dump_json,
-    last_error_kind,
-)
+from tocsin.store.sql.common.rows import dump_json, last_error_kind, try_decode_execution
 from tocsin.store.sql.common.statements import DueTimer, Statements
 from tocsin.store.sql.deferred.rows import load_attempt, write_attempt
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, take_rows
 from tocsin.store.sql.executions.tables import LIVE, QUEUED, executions
 from tocsin.store.sql.jobs.deadlines import request_checks
-from tocsin.store.sql.jobs.tables import EFFECTIVE_STATUS, jobs, timers
-
-STATUS: ColumnElement[str] = literal_column(EFFECTIVE_STATUS).label("status")
-READ_JOB = tuple(STATUS if name == "status" else jobs.c[name] for name in READ_JOB_COLUMNS)
+from tocsin.store.sql.jobs.tables import timers
 
 _LONG_QUEUE = 100
 
@@ -74,27 +64,6 @@ _FIRST_QUEUED = (
     .limit(bindparam("limit"))
     .with_for_update(skip_locked=True)
 )
-_LAST_PLANNED = (
-    select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
-    .where(
-        executions.c.job_id == bindparam("job_id"),
-        executions.c.id < bindparam("before"),
-        executions.c.trigger == TriggerKind.SCHEDULE.value,
-    )
-    .order_by(executions.c.id.desc())
-    .limit(1)
-)
-
-
-def last_planned_fire(
-    conn: Connection, job_id: str, *, until: Millis = MAX_INSTANT
-) -> Millis | None:
-    """Return the latest fire time up to ``until`` that has a scheduled execution."""
-    # Ids sort by fire time, so the newest row is the last planned.
-    if not is_id(job_id):
-        return None
-    found = conn.scalar(_LAST_PLANNED, {"job_id": job_id, "before": min_id_at_time(until + 1)})
-    return None if found is None else min(found, until)
 
 
 def existing_execution_ids(conn: Connection, ids: Sequence[str]) -> set[str]:

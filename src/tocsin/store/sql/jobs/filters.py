@@ -9,8 +9,8 @@ from tocsin.domain.executions.model import State
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.schedule.kinds import At, OnDemand
 from tocsin.store.port import JobQuery
-from tocsin.store.sql.common.scans import has_at_most
-from tocsin.store.sql.executions.unfinished import STATUS
+from tocsin.store.sql.common.scans import contains_text, has_at_most
+from tocsin.store.sql.jobs.columns import STATUS
 from tocsin.store.sql.jobs.finishing import (
     SHOWN_STATUS,
     WITH_UNFINISHED_RUN,
@@ -33,7 +33,6 @@ from tocsin.store.sql.jobs.tag_filters import (
     tag_conditions,
 )
 from tocsin.store.sql.runners.tables import runners
-from tocsin.store.sql.search.store import contains_text
 from tocsin.store.sql.stats import counters
 
 ENTRIES_PER_JOB = 50

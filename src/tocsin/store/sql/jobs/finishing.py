@@ -11,7 +11,7 @@ from sqlalchemy import ColumnElement, Connection, and_, case, func, select, text
 from tocsin.domain.executions.model import TriggerKind
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.executions.unfinished import STATUS
+from tocsin.store.sql.jobs.columns import STATUS
 from tocsin.store.sql.jobs.tables import jobs
 
 _ACTIVE, _COMPLETED = JobStatus.ACTIVE, JobStatus.COMPLETED

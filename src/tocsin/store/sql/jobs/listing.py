@@ -4,10 +4,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeAlias
 
-from sqlalchemy import Connection, func, select, text
+from sqlalchemy import Connection, false, func, select, text, true
 
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import State
+from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobQuery, JobSort, JobView, Page, ScheduledJobList
 from tocsin.store.port.jobs import COUNTED_PAGES
@@ -15,6 +16,7 @@ from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.job_cache import JobCache, row_size
 from tocsin.store.sql.common.rows import Row
 from tocsin.store.sql.common.statements import Statements
+from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.filters import LAST_STATE, JobFilter, build_filter
 from tocsin.store.sql.jobs.scans import JobOrder, JobScan, Position
 from tocsin.store.sql.jobs.tables import DELETED, FAILING, NOT_DELETED, health, jobs, timers
@@ -174,3 +176,23 @@ def _require_valid_cursor(query: JobQuery) -> None:
         ) if is_id(job_id):
             return
     raise InvalidInput.of("cursor", "does not belong to this list; start again without it")
+
+
+def load_next_fires(
+    conn: Connection, cache: JobCache, limit: int, namespace: str | None
+) -> list[tuple[Job, Millis]]:
+    """Return the next jobs to fire, with their due instants."""
+    rows: list[Any] = []
+    inside = [] if namespace is None else [jobs.c.namespace == namespace]
+    for exact in (false(), true()):
+        rows += conn.execute(
+            select(timers.c.due_at, *READ_JOB)
+            .select_from(timers.join(jobs, jobs.c.id == timers.c.job_id))
+            .where(timers.c.exact == exact, jobs.c.status == JobStatus.ACTIVE.value, *inside)
+            .where(timers.c.fire_at.is_distinct_from(jobs.c.skipped_fire_at))
+            .order_by(timers.c.due_at, timers.c.job_id)
+            .limit(limit)
+        ).all()
+    rows.sort(key=lambda row: (row.due_at, row.id))
+    found = cache.decode_rows(tuple(row)[1:] for row in rows[:limit])
+    return [(found[row.id], row.due_at) for row in rows[:limit] if row.id in found]

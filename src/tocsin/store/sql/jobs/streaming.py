@@ -10,7 +10,7 @@ from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import id_chunks, sorted_chunks
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import Row
-from tocsin.store.sql.executions.unfinished import READ_JOB
+from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.names import HAS_NAME
 from tocsin.store.sql.jobs.tables import jobs
 

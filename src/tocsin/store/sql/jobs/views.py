@@ -2,17 +2,16 @@
 
 from collections.abc import Sequence
 
-from sqlalchemy import Connection, bindparam, or_, select, text
+from sqlalchemy import Connection, bindparam, func, or_, select, text
 
 from tocsin.domain.executions.model import Execution, TriggerKind
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.store.port import JobView
 from tocsin.store.sql.backfills.tables import NO_BACKFILL
-from tocsin.store.sql.common.ids import min_id_at_time
+from tocsin.store.sql.common.ids import is_id, min_id_at_time
 from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.executions.unfinished import last_planned_fire
 from tocsin.store.sql.jobs.tables import FAILING, health, jobs, timers
 
 _IDLE = (JobStatus.COMPLETED, JobStatus.PAUSED)
@@ -47,6 +46,17 @@ _UNFINISHED = (
     select(executions.c.job_id, executions.c.trigger)
     .where(executions.c.job_id.in_(bindparam("ids", expanding=True)), text(LIVE))
     .distinct()
+)
+
+_LAST_PLANNED = (
+    select(func.coalesce(executions.c.skipped_until, executions.c.fire_time))
+    .where(
+        executions.c.job_id == bindparam("job_id"),
+        executions.c.id < bindparam("before"),
+        executions.c.trigger == TriggerKind.SCHEDULE.value,
+    )
+    .order_by(executions.c.id.desc())
+    .limit(1)
 )
 
 
@@ -86,3 +96,14 @@ def _skip_older_periods(conn: Connection, newest: Execution, now: Millis) -> Exe
     bounds = {"of": newest.job_id, "before": min_id_at_time(now + 1), "period": period}
     row = conn.execute(_NEWEST_CURRENT, bounds).first()
     return newest if row is None else execution_from_row(row)
+
+
+def last_planned_fire(
+    conn: Connection, job_id: str, *, until: Millis = MAX_INSTANT
+) -> Millis | None:
+    """Return the latest fire time up to ``until`` that has a scheduled execution."""
+    # Ids sort by fire time, so the newest row is the last planned.
+    if not is_id(job_id):
+        return None
+    found = conn.scalar(_LAST_PLANNED, {"job_id": job_id, "before": min_id_at_time(until + 1)})
+    return None if found is None else min(found, until)

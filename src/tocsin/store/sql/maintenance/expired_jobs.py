@@ -9,7 +9,7 @@ from tocsin.store.sql.alerts.signals import find_alerting_subjects
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.executions.unfinished import STATUS
+from tocsin.store.sql.jobs.columns import STATUS
 from tocsin.store.sql.jobs.tables import jobs
 
 _FINISHED = {JobStatus.COMPLETED.value, JobStatus.CANCELLED.value}

@@ -22,6 +22,7 @@ from tocsin.store.sql.common.columns import Id
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.executions.missing_history import moving_until
 from tocsin.store.sql.executions.period_runs import load_skipped_ranges
 from tocsin.store.sql.executions.tables import UNSUCCESSFUL, executions
 from tocsin.store.sql.jobs.tables import jobs
@@ -35,7 +36,6 @@ from tocsin.store.sql.maintenance.retention import (
     delete_executions,
     delete_tombstones,
     lock_position,
-    moving_until,
     next_mark,
     own_retention,
 )

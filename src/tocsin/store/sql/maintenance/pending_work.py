@@ -1,16 +1,12 @@
 """The single query that an idle node uses to poll for maintenance work."""
 
 from collections.abc import Iterator
-from typing import Any
 
 from sqlalchemy import (
-    Column,
     Connection,
-    Select,
     bindparam,
     exists,
     func,
-    literal_column,
     select,
     text,
 )
@@ -18,9 +14,11 @@ from sqlalchemy import (
 from tocsin.domain.instant import Millis
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.port.maintenance import PendingWork
+from tocsin.store.sql.alerts.outbox_rows import NEXT_DUE
 from tocsin.store.sql.alerts.signals import FULL_SWEEP_AT
-from tocsin.store.sql.alerts.tables import HAS_WORK, channel_states, incidents, signals
+from tocsin.store.sql.alerts.tables import incidents, signals
 from tocsin.store.sql.backfills.tables import RUNNING, backfills
+from tocsin.store.sql.common.scans import select_minimum
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.dependencies.tables import STALE, job_parents, parent_waits
@@ -33,23 +31,16 @@ from tocsin.store.sql.operations.rows import HAS_OPERATIONS
 from tocsin.store.sql.resources.tables import documents
 from tocsin.store.sql.secrets.tables import secrets
 
-
-def _select_minimum(column: Column[Any], condition: str) -> Select[Any]:
-    # With a bound LIMIT parameter, PostgreSQL would replan each time.
-    return select(column).where(text(condition)).order_by(column).limit(literal_column("1"))
-
-
-_OWNER = _select_minimum(executions.c.owner, f"{CLAIMED} AND owner IS NOT NULL")
+_OWNER = select_minimum(executions.c.owner, f"{CLAIMED} AND owner IS NOT NULL")
 _NEXT_OWNER = _OWNER.where(executions.c.owner > bindparam("after"))
 _LIVING = select(nodes.c.incarnation)
 
-NEXT_DUE = _select_minimum(channel_states.c.due_at, HAS_WORK)
 NEXT_ALARM = select(
     select(func.min(signals.c.at)).scalar_subquery(),
-    _select_minimum(incidents.c.look_at, CHECK_SCHEDULED).scalar_subquery(),
+    select_minimum(incidents.c.look_at, CHECK_SCHEDULED).scalar_subquery(),
 )
 _ALL = NEXT_ALARM.add_columns(
-    _select_minimum(watches.c.look_at, CHECK_SCHEDULED).scalar_subquery(),
+    select_minimum(watches.c.look_at, CHECK_SCHEDULED).scalar_subquery(),
     NEXT_DUE.scalar_subquery(),
     select(func.min(nodes.c.lease_until)).scalar_subquery(),
     _OWNER.scalar_subquery(),
@@ -57,12 +48,12 @@ _ALL = NEXT_ALARM.add_columns(
     select(func.sum(secrets.c.updated_at + secrets.c.version)).scalar_subquery(),
     exists().where(documents.c.kind == DocumentKind.BOARD.value),
     select(facts.c.value).where(facts.c.name == bindparam("key")).scalar_subquery(),
-    _select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
+    select_minimum(deferred_attempts.c.check_at, OPEN_ATTEMPT).scalar_subquery().label("deferred"),
     select(facts.c.value).where(facts.c.name == FULL_SWEEP_AT).scalar_subquery().label("sweep"),
-    _select_minimum(jobs.c.paused_until, TIMED_PAUSE).scalar_subquery().label("resume"),
+    select_minimum(jobs.c.paused_until, TIMED_PAUSE).scalar_subquery().label("resume"),
     select(func.min(parent_waits.c.check_at)).scalar_subquery().label("wait"),
-    _select_minimum(job_parents.c.stale_since, STALE).scalar_subquery().label("stale"),
-    _select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
+    select_minimum(job_parents.c.stale_since, STALE).scalar_subquery().label("stale"),
+    select_minimum(backfills.c.check_at, RUNNING).scalar_subquery().label("backfill"),
     exists().where(documents.c.kind == DocumentKind.SOURCE.value).label("sources"),
     STORED_FORMAT.scalar_subquery().label("format"),
     HAS_OPERATIONS.label("operations"),

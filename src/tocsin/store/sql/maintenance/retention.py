@@ -24,6 +24,7 @@ from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, s
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.deferred.tables import deferred_attempts
+from tocsin.store.sql.executions.missing_history import POSITION_KEY, complete_since, moving_until
 from tocsin.store.sql.executions.period_runs import HAS_NO_RESPONSE
 from tocsin.store.sql.executions.tables import (
     UNSUCCESSFUL,
@@ -39,12 +40,6 @@ from tocsin.store.sql.maintenance.tables import history_marks
 from tocsin.store.sql.periods.past_schedules import delete_past_schedules
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.stats.tables import tallies
-
-POSITION_KEY = "retention_position"
-"""The id up to which the server's retention has examined the executions."""
-
-MOVING_UNTIL_KEY = "history_moving_until"
-"""While a migration has some executions out of sight, an instant after their fire times."""
 
 OUTPUT_BATCH = 1_000
 OUTPUT_BYTES = 2_000_000
@@ -130,9 +125,6 @@ _BODY_SIZES = select(trigger_bodies.c.execution_id, func.length(trigger_bodies.c
 _DELETE_BODIES = delete(trigger_bodies).where(_HAS_BODY)
 _DELETE_ATTEMPTS = delete(deferred_attempts).where(in_ids(deferred_attempts.c.execution_id))
 _DELETE_EXECUTIONS = delete(executions).where(in_ids(executions.c.id))
-_SUCCESSES_SINCE = select(history_marks.c.job_id, history_marks.c.successes_since).where(
-    in_ids(history_marks.c.job_id)
-)
 OLDEST_OF_JOB = (
     select(executions.c.id).where(executions.c.job_id == jobs.c.id).order_by(executions.c.id)
 ).limit(1)
@@ -145,33 +137,6 @@ _OLDEST_TOMBSTONES = BulkQuery(
 _UNUSED_TOMBSTONES = select(jobs.c.id).where(
     in_ids(jobs.c.id), text(DELETED), OLDEST_OF_JOB.scalar_subquery().is_(None)
 )
-
-
-def load_successes_since(conn: Connection, job_id: str) -> Millis:
-    """Implement ``MaintenanceStore.successes_complete_since``."""
-    return find_deleted_successes(conn, [job_id], 0).get(job_id, 0)
-
-
-def find_deleted_successes(
-    conn: Connection, job_ids: Sequence[str], since: Millis
-) -> dict[str, Millis]:
-    """Implement ``MaintenanceStore.find_deleted_successes``."""
-    found = dict.fromkeys(job_ids, complete_since(get_metadata(conn, POSITION_KEY) or FIRST_ID))
-    for ids in sorted_chunks(job_ids):
-        found.update((row[0], row[1]) for row in conn.execute(_SUCCESSES_SINCE, {"ids": ids}))
-    moving = moving_until(conn)
-    return {key: max(at, moving) for key, at in found.items() if max(at, moving) > since}
-
-
-def moving_until(conn: Connection) -> Millis:
-    """Return the value of ``MOVING_UNTIL_KEY``, or 0. No move begins after ``lock_position``."""
-    return int(get_metadata(conn, MOVING_UNTIL_KEY) or 0)
-
-
-def complete_since(position: str) -> Millis:
-    """Return the first fire time of which a walk up to ``position`` has seen no execution."""
-    at = fire_time_from_id(position)
-    return at if position == min_id_at_time(at) else at + 1
 
 
 def own_retention(spec: str | None, field: str) -> Millis | None:

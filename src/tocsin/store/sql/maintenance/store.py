@@ -28,17 +28,15 @@ from tocsin.store.sql.common.base import (
 )
 from tocsin.store.sql.common.metadata_keys import get_metadata, set_metadata
 from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.missing_history import find_deleted_successes, load_successes_since
 from tocsin.store.sql.executions.success_gaps import find_gap, list_gap_candidates, store_gap
 from tocsin.store.sql.executions.tables import CLAIMED, LIVE
 from tocsin.store.sql.jobs.finishing import count_as_active, count_finishing_jobs
+from tocsin.store.sql.jobs.listing import load_next_fires
 from tocsin.store.sql.maintenance.job_retention import trim_job_histories
 from tocsin.store.sql.maintenance.legacy_state import move_legacy_state
 from tocsin.store.sql.maintenance.pending_work import load_pending_work
-from tocsin.store.sql.maintenance.retention import (
-    delete_history,
-    find_deleted_successes,
-    load_successes_since,
-)
+from tocsin.store.sql.maintenance.retention import delete_history
 from tocsin.store.sql.nodes.formats import load_format
 from tocsin.store.sql.stats import counters
 from tocsin.store.sql.stats.queries import (
@@ -46,7 +44,6 @@ from tocsin.store.sql.stats.queries import (
     count_waiting_for_runner,
     counts_by_minute,
     has_all_jobs,
-    load_next_fires,
 )
 
 PING = "ping"

@@ -14,9 +14,9 @@ from tocsin.store.port.monitors import HealthCount, MonitorQuery, MonitorSort, M
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.json_fields import json_equals
 from tocsin.store.sql.common.rows import sanitize_text
+from tocsin.store.sql.common.scans import contains_text
 from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitor_tags, monitors, watches
-from tocsin.store.sql.search.store import contains_text
 
 ORDER = (Health.DOWN, Health.UNKNOWN, Health.LATE, Health.NEW, Health.PAUSED, Health.UP)
 """Health values, most urgent first."""

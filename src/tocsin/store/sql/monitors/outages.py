@@ -1,9 +1,19 @@
 """Finds recent outages of Tocsin by their primary key, the start."""
 
-from sqlalchemy import ColumnElement, func, select
+from sqlalchemy import ColumnElement, Connection, Executable, func, select
 
+from tocsin.domain.alerts.job_deadlines import grace_after_outage
 from tocsin.domain.instant import Millis
+from tocsin.domain.monitors.model import SHORTEST_OUTAGE
+from tocsin.domain.monitors.state import Outage
+from tocsin.store.port.monitors import LAST_AVAILABLE_AT
+from tocsin.store.sql.common.metadata_keys import get_metadata
 from tocsin.store.sql.monitors.tables import outages
+
+_LAST_OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(2)
+
+
+_OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(100)
 
 
 def outage_ended_since(since: Millis) -> ColumnElement[bool]:
@@ -15,3 +25,17 @@ def outage_ended_since(since: Millis) -> ColumnElement[bool]:
     previous = select(start).where(start < since).order_by(start.desc()).limit(1)
     first = func.coalesce(previous.correlate(None).scalar_subquery(), 0)
     return (start >= first) & (outages.c.ended_at >= since)
+
+
+def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
+    """Return whether the nodes have had time to start the runs that an outage delayed."""
+    running_at = get_metadata(conn, LAST_AVAILABLE_AT)
+    if running_at is None or now - int(running_at) > SHORTEST_OUTAGE:
+        return False  # An outage has just ended, and is not recorded yet.
+    recent = [Outage(start=start, end=end) for start, end in conn.execute(_LAST_OUTAGES)]
+    return not recent or abs(now - recent[0].end) >= grace_after_outage(*recent)
+
+
+def load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:
+    """Load outages of Tocsin; by default the last 100."""
+    return [Outage(start=row.started_at, end=row.ended_at) for row in conn.execute(which)]

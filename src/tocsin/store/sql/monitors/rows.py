@@ -1,24 +1,13 @@
-"""Row conversion for monitors and alerts.
+"""Row conversion for monitors."""
 
-Internal state is stored as JSON by field name, omitting defaults. New fields need a default, and
-renaming a field needs a migration.
-"""
-
-import json
-from collections.abc import Iterable
-from functools import cached_property, lru_cache
+from functools import lru_cache
 from operator import attrgetter
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 import msgspec
 import structlog
-from pydantic import TypeAdapter, ValidationError
-from pydantic_core import PydanticSerializationError
+from sqlalchemy import select
 
-from tocsin.domain.alerts.incident import Subject
-from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.signal import Signal
-from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.instant import Millis
@@ -26,78 +15,17 @@ from tocsin.domain.monitors.codec import monitor_spec_from_json, monitor_spec_te
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec, SourceEntry
 from tocsin.domain.monitors.state import MonitorState, Report, ReportStatus, Transition
 from tocsin.domain.schedule.zones import zone_offsets
-from tocsin.store.port.alerts import Delivery
 from tocsin.store.port.monitors import MonitorWithState
+from tocsin.store.sql.common.codecs import Codec, StructCodec
 from tocsin.store.sql.common.rows import fold_case, load_json, sanitize_text
+from tocsin.store.sql.monitors.tables import monitors, watches
 
 log = structlog.stdlib.get_logger("tocsin.store")
 
-T = TypeVar("T")
 
-
-class Codec(Generic[T]):
-    """A JSON codec for a dataclass."""
-
-    def __init__(self, kind: type[T]) -> None:
-        self._kind = kind
-        self._name = kind.__name__
-
-    @cached_property
-    def _adapter(self) -> TypeAdapter[T]:
-        return TypeAdapter(self._kind)
-
-    def dump(self, value: T) -> str:
-        """Encode a value as JSON, replacing lone surrogates."""
-        try:
-            return self._adapter.dump_json(value, exclude_defaults=True).decode()
-        except PydanticSerializationError:
-            plain = self._adapter.dump_python(value, exclude_defaults=True)
-            return _dump_json_without_surrogates(plain)
-
-    def load(self, text: str) -> T:
-        """Decode JSON; raises ``StoreCorrupt`` if it is invalid."""
-        try:
-            return self._adapter.validate_json(text)
-        except (ValidationError, ValueError) as error:
-            raise StoreCorrupt(f"a stored {self._name} cannot be read: {error}") from error
-
-    def try_load(self, text: str) -> T | None:
-        """Decode JSON, or log the error and return ``None``."""
-        try:
-            return self.load(text)
-        except StoreCorrupt as error:
-            log.error("row.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
-            return None
-
-    def load_readable(self, texts: Iterable[str]) -> list[T]:
-        """Decode JSON texts, logging and skipping unreadable ones."""
-        return [one for one in map(self.try_load, texts) if one is not None]
-
-
-class StructCodec(Codec[T]):
-    """A faster JSON codec for msgspec structs, used for every report."""
-
-    def __init__(self, kind: type[T]) -> None:
-        self._decode = msgspec.json.Decoder(kind).decode
-        self._name = kind.__name__
-
-    def dump(self, value: T) -> str:
-        """Encode a value as JSON, replacing lone surrogates."""
-        try:
-            return msgspec.json.encode(value).decode()
-        except UnicodeEncodeError:
-            return _dump_json_without_surrogates(msgspec.to_builtins(value))
-
-    def load(self, text: str) -> T:
-        """Decode JSON; raises ``StoreCorrupt`` if it is invalid."""
-        try:
-            return self._decode(text)
-        except (msgspec.DecodeError, UnicodeError, TypeError) as error:
-            raise StoreCorrupt(f"a stored {self._name} cannot be read: {error}") from error
-
-
-def _dump_json_without_surrogates(plain: object) -> str:
-    return json.dumps(plain, ensure_ascii=False).encode("utf-8", "replace").decode()
+FIND_MONITORS = select(monitors, watches.c.reports, watches.c.data).join_from(
+    monitors, watches, watches.c.monitor_id == monitors.c.id
+)
 
 
 class _ReportData(msgspec.Struct, omit_defaults=True, rename={"client_time": "told_at"}):
@@ -119,11 +47,6 @@ _ORIGINS = {one.value: one for one in MonitorOrigin}
 
 MONITOR_STATE = StructCodec(MonitorState)
 TRANSITION = Codec(Transition)
-SIGNAL = Codec(Signal)
-INCIDENT = StructCodec(IncidentState)
-PROBLEM = StructCodec(OpenProblem)
-SUBJECT = Codec(Subject)
-DELIVERY = StructCodec(Delivery)
 
 
 def report_row(monitor_id: str, report: Report) -> tuple[Any, ...]:

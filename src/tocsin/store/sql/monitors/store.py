@@ -3,7 +3,7 @@
 from collections.abc import Callable, Sequence
 from typing import Any
 
-from sqlalchemy import Connection, Executable, bindparam, delete, func, select, text
+from sqlalchemy import Connection, bindparam, delete, func, select, text
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
@@ -28,7 +28,6 @@ from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
 from tocsin.store.sql.changes.monitors import (
-    FIND_MONITORS,
     LOCK_MONITORS,
     UPDATE_STATE,
     delete_locked_monitor,
@@ -51,7 +50,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_monitor_change, note_report
 from tocsin.store.sql.monitors.definitions import write_monitor
 from tocsin.store.sql.monitors.listing import count_monitors, list_monitors
-from tocsin.store.sql.monitors.outages import outage_ended_since
+from tocsin.store.sql.monitors.outages import _OUTAGES, load_outages, outage_ended_since
 from tocsin.store.sql.monitors.reports import (
     add_reports,
     add_transitions,
@@ -64,6 +63,7 @@ from tocsin.store.sql.monitors.reports import (
     trim_history,
 )
 from tocsin.store.sql.monitors.rows import (
+    FIND_MONITORS,
     MONITOR_STATE,
     decode_monitor,
     parse_monitor_retention,
@@ -85,7 +85,6 @@ _DUE = (
     .with_for_update(of=watches, skip_locked=True)
 )
 _NEXT = select(watches.c.look_at).where(text(CHECK_SCHEDULED)).order_by(watches.c.look_at).limit(1)
-_OUTAGES = select(outages).order_by(outages.c.started_at.desc()).limit(100)
 
 
 class SqlMonitors(StoreBase, MonitorStore):
@@ -359,11 +358,6 @@ class SqlMonitors(StoreBase, MonitorStore):
 def _find_first_monitor(conn: Connection, *conditions: Any) -> MonitorWithState | None:
     row = conn.execute(FIND_MONITORS.where(*conditions).limit(1)).first()
     return None if row is None else decode_monitor(row)
-
-
-def load_outages(conn: Connection, which: Executable = _OUTAGES) -> list[Outage]:
-    """Load outages of Tocsin; by default the last 100."""
-    return [Outage(start=row.started_at, end=row.ended_at) for row in conn.execute(which)]
 
 
 def _check_sender(

@@ -22,14 +22,11 @@ from tocsin.store.sql.common.rows import (
     encode_node_load,
     node_from_row,
     node_row,
+    try_decode_execution,
 )
 from tocsin.store.sql.common.statements import ExecutionUpdate, WriteOutcome
 from tocsin.store.sql.common.transaction import Transaction
-from tocsin.store.sql.executions.held_executions import (
-    load_claimed_rows,
-    load_jobs_for_rows,
-    try_decode_execution,
-)
+from tocsin.store.sql.executions.held_executions import load_claimed_rows, load_jobs_for_rows
 from tocsin.store.sql.maintenance.pending_work import list_claim_owners
 from tocsin.store.sql.nodes import formats
 from tocsin.store.sql.nodes.tables import nodes

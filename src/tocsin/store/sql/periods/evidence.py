@@ -18,6 +18,7 @@ from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Evidence, Period, PeriodState, derive_period
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.store.sql.common.ids import CHUNK
+from tocsin.store.sql.executions.missing_history import load_successes_since
 from tocsin.store.sql.executions.period_runs import (
     WINDOWS_READ,
     load_scheduled_runs,
@@ -25,7 +26,6 @@ from tocsin.store.sql.executions.period_runs import (
     load_windows,
 )
 from tocsin.store.sql.jobs.tables import timers
-from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
 
 UNPLANNED_RECHECK: Millis = 15 * SECOND

@@ -22,8 +22,8 @@ from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.periods.windows import add_uncertain_times
 from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.sources.model import Source
-from tocsin.store.sql.alerts.sweep import has_caught_up_after_outage
 from tocsin.store.sql.common.job_cache import JobCache
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks, list_child_ids
 from tocsin.store.sql.dependencies.parent_results import MonitorResults, has_stored_result
@@ -32,7 +32,7 @@ from tocsin.store.sql.dependencies.unfinished_starts import (
     has_unfinished_start,
     list_unfinished_starts,
 )
-from tocsin.store.sql.executions.held_executions import try_decode_execution
+from tocsin.store.sql.executions.missing_history import moving_until
 from tocsin.store.sql.executions.period_runs import (
     load_last_start,
     load_newest_runs,
@@ -44,8 +44,7 @@ from tocsin.store.sql.executions.period_runs import (
 )
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.trigger_bodies import read_body
-from tocsin.store.sql.maintenance.retention import moving_until
-from tocsin.store.sql.monitors.store import load_outages
+from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
 from tocsin.store.sql.sources.rows import SourceLookup

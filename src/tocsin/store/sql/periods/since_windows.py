@@ -28,12 +28,12 @@ from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.executions.missing_history import load_successes_since
 from tocsin.store.sql.executions.period_runs import load_runs
 from tocsin.store.sql.executions.tables import executions, job_windows
 from tocsin.store.sql.executions.unfinished import write_cancellations
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import health
-from tocsin.store.sql.maintenance.retention import load_successes_since
 from tocsin.store.sql.periods.evidence import load_periods
 from tocsin.store.sql.periods.past_schedules import add_past_schedule
 from tocsin.store.sql.periods.reader import read_periods_in

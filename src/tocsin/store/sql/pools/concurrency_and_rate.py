@@ -18,9 +18,8 @@ from tocsin.domain.pools.model import PoolLoad
 from tocsin.store.port import Claim, ClaimRequest
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK
-from tocsin.store.sql.common.rows import node_from_row
+from tocsin.store.sql.common.rows import node_from_row, try_decode_execution
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS
 from tocsin.store.sql.executions.payload_budget import PayloadBudget
 from tocsin.store.sql.executions.tables import executions

@@ -11,7 +11,7 @@ from sqlalchemy import Connection, bindparam, select, text
 from tocsin.domain.executions.model import Execution, Reason, State, close_execution
 from tocsin.domain.instant import Millis
 from tocsin.store.sql.common.ids import CHUNK
-from tocsin.store.sql.executions.held_executions import try_decode_execution
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.executions.large_rows import LIGHT_COLUMNS, take_rows
 from tocsin.store.sql.executions.tables import QUEUED, executions
 from tocsin.store.sql.executions.unfinished import write_execution_states

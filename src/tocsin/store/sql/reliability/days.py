@@ -22,7 +22,7 @@ from tocsin.domain.reliability.table import (
     merge_excess_groups,
     sum_tables,
 )
-from tocsin.store.sql.monitors.rows import StructCodec
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.reliability.tables import reliability_days as days
 
 DayRow: TypeAlias = Mapping[str, object]

@@ -12,11 +12,12 @@ from tocsin.domain.reliability.period import Period
 from tocsin.domain.reliability.report import IncidentRecord
 from tocsin.domain.reliability.subjects import MAX_GROUPS, group_key
 from tocsin.store.sql.alerts.incidents import load_incidents, query_incidents
+from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.tables import incident_subjects, incidents
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.ids import min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.monitors.rows import SUBJECT, StructCodec
 from tocsin.store.sql.reliability.labels import find_labels, find_one_off_tags
 from tocsin.store.sql.reliability.tables import reliability_incidents as archive
 

@@ -20,9 +20,9 @@ from tocsin.domain.reliability.counts import (
 )
 from tocsin.domain.reliability.subjects import group_key
 from tocsin.store.port.reliability import ROLL_UP_RESULTS
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.statements import Statements
-from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.reliability.labels import find_one_off_tags
 from tocsin.store.sql.reliability.tables import reliability_journal as journal
 

@@ -15,12 +15,13 @@ from tocsin.domain.reliability.subjects import (
     RowLabel,
     group_label,
 )
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.rows import READ_JOB_COLUMNS, load_json
+from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.jobs.columns import READ_JOB_COLUMNS
 from tocsin.store.sql.jobs.tables import jobs
-from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.reliability.tables import reliability_labels
 

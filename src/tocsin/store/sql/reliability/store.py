@@ -21,9 +21,9 @@ from tocsin.store.sql.alerts.digest_messages import last_queued_period, queue_di
 from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import min_id_at_time
 from tocsin.store.sql.common.metadata_keys import get_metadata
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.monitors.tables import monitors
 from tocsin.store.sql.reliability.days import (

@@ -18,7 +18,6 @@ from tocsin.store.sql.alerts.digest_messages import discard_digest_message
 from tocsin.store.sql.alerts.incidents import request_incident_review
 from tocsin.store.sql.alerts.outbox import delete_channel_state, resend_open_incidents
 from tocsin.store.sql.alerts.outbox_rows import retry_failed_messages
-from tocsin.store.sql.alerts.policies import load_documents
 from tocsin.store.sql.calendars.stale_copies import (
     require_current_calendars,
 )
@@ -27,7 +26,7 @@ from tocsin.store.sql.common.base import read_method, write_transaction
 from tocsin.store.sql.common.rows import dump_json
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.pools.tables import pool_buckets, pool_states
-from tocsin.store.sql.resources.lookup import get_document, index_documents
+from tocsin.store.sql.resources.lookup import get_document, index_documents, load_documents
 from tocsin.store.sql.resources.owner_records import delete_record, measure_documents, put_owner
 from tocsin.store.sql.resources.rows import delete_row, put_row
 from tocsin.store.sql.resources.users import (

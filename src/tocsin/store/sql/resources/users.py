@@ -18,11 +18,9 @@ from tocsin.domain.resources.references import (
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.store.port.documents import Document, ResourceUser
 from tocsin.store.port.monitors import MonitorWithState
-from tocsin.store.sql.alerts.policies import load_documents
-from tocsin.store.sql.changes.monitors import FIND_MONITORS
 from tocsin.store.sql.common.rows import job_from_row, load_json, sanitize_text
 from tocsin.store.sql.executions.tables import LIVE, executions
-from tocsin.store.sql.executions.unfinished import STATUS
+from tocsin.store.sql.jobs.columns import STATUS
 from tocsin.store.sql.jobs.streaming import STREAM_JOBS, stream_job_rows
 from tocsin.store.sql.jobs.tables import (
     NOT_DELETED,
@@ -31,8 +29,9 @@ from tocsin.store.sql.jobs.tables import (
     job_capabilities,
     jobs,
 )
-from tocsin.store.sql.monitors.rows import try_decode_monitor
+from tocsin.store.sql.monitors.rows import FIND_MONITORS, try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors
+from tocsin.store.sql.resources.lookup import load_documents
 
 _HAS_UNFINISHED_RUN = exists().where(executions.c.job_id == jobs.c.id, text(LIVE))
 _CAN_RUN = STATUS.in_([status.value for status in CAN_RUN]) | _HAS_UNFINISHED_RUN

@@ -31,11 +31,11 @@ from tocsin.store.sql.alerts.signals import add_signals
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.row_batches import insert_rows, update_rows
+from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.parent_links import ParentLinks
 from tocsin.store.sql.dependencies.tables import job_parents, parent_waits
 from tocsin.store.sql.dependencies.wakeups import make_due
-from tocsin.store.sql.executions.held_executions import try_decode_execution
 from tocsin.store.sql.executions.tables import AWAITS_PARENTS, executions
 from tocsin.store.sql.executions.unfinished import (
     MAX_REPLACED,

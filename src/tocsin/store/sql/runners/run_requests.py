@@ -11,7 +11,7 @@ from tocsin.domain.jobs.model import Overlap
 from tocsin.domain.runners.command_runs import is_for_all_runners
 from tocsin.domain.runners.run_admission import answer_request, overlap_per_runner
 from tocsin.store.port.deferred import RunAnswers, RunRequest
-from tocsin.store.sql.runners.store import load_namespace_runners, load_runners
+from tocsin.store.sql.runners.rows import load_namespace_runners, load_runners
 
 
 def answer_requests(

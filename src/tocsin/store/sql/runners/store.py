@@ -3,9 +3,9 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from msgspec import convert, to_builtins
+from msgspec import to_builtins
 from msgspec.structs import replace
-from sqlalchemy import ColumnElement, Connection, Row, bindparam, delete, func, select, update
+from sqlalchemy import ColumnElement, Connection, bindparam, delete, func, select, update
 from typing_extensions import override
 
 from tocsin.domain.access.audit import AuditEntry
@@ -14,20 +14,19 @@ from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.runners.instances import admit_instance, instance_id
-from tocsin.domain.runners.model import OFFLINE_AFTER, Instances, Runner, RunnerHost
+from tocsin.domain.runners.model import OFFLINE_AFTER, Runner, RunnerHost
 from tocsin.store.port.runners import RunnerStore
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.common.base import read_transaction, write_transaction
-from tocsin.store.sql.common.rows import dump_json, load_json, sanitize_text
+from tocsin.store.sql.changes.jobs import NO_STORAGE_LIMITS, change_job
+from tocsin.store.sql.common.base import StoreBase, read_transaction, write_transaction
+from tocsin.store.sql.common.rows import dump_json, sanitize_text
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import insert_if_new
-from tocsin.store.sql.jobs.store import NO_STORAGE_LIMITS, SqlJobs
+from tocsin.store.sql.runners.rows import load_runners, runner_from_row
 from tocsin.store.sql.runners.tables import runners
 
-_BY_KEYS = select(runners).where(runners.c.key_hash.in_(bindparam("key_hashes", expanding=True)))
 
-
-class SqlRunners(SqlJobs, RunnerStore):
+class SqlRunners(StoreBase, RunnerStore):
     """The SQL implementation of ``RunnerStore``."""
 
     @override
@@ -40,7 +39,7 @@ class SqlRunners(SqlJobs, RunnerStore):
             query = query.where(runners.c.namespace == namespace)
         if name is not None:
             query = query.where(runners.c.name == sanitize_text(name))
-        return [_runner_from_row(row) for row in conn.execute(query)]
+        return [runner_from_row(row) for row in conn.execute(query)]
 
     @override
     @read_transaction
@@ -108,7 +107,7 @@ class SqlRunners(SqlJobs, RunnerStore):
         if row is None:
             return None
         write_audit(tx, audit, [namespace])
-        return _runner_from_row(row)
+        return runner_from_row(row)
 
     @override
     @write_transaction
@@ -126,7 +125,7 @@ class SqlRunners(SqlJobs, RunnerStore):
         if row is None:
             return None
         write_audit(tx, audit, [namespace])
-        return _runner_from_row(row)
+        return runner_from_row(row)
 
     @override
     @write_transaction
@@ -143,7 +142,7 @@ class SqlRunners(SqlJobs, RunnerStore):
         ended = {}
         for change in sorted(deletions, key=lambda change: change.job.id):
             job = change.job
-            executions = self._change_job(
+            executions = change_job(
                 tx,
                 job,
                 if_version=job.version - 1,
@@ -194,21 +193,6 @@ class SqlRunners(SqlJobs, RunnerStore):
         tx.conn.execute(change.values(last_seen_at=bindparam("at")), polls)
 
 
-def load_namespace_runners(conn: Connection, namespace: str) -> list[Runner]:
-    """Return a namespace's runners by name."""
-    query = select(runners).where(runners.c.namespace == namespace).order_by(runners.c.name)
-    return [_runner_from_row(row) for row in conn.execute(query)]
-
-
-def load_runners(
-    conn: Connection, key_hashes: Collection[str], *, lock: bool = False
-) -> dict[str, Runner]:
-    """Return the runners that have these keys, by the hash of the key."""
-    query = _BY_KEYS.order_by(runners.c.key_hash).with_for_update() if lock else _BY_KEYS
-    rows = conn.execute(query, {"key_hashes": list(key_hashes)})
-    return {row.key_hash: _runner_from_row(row) for row in rows}
-
-
 def _insert_runner(conn: Connection, runner: Runner) -> bool:
     return insert_if_new(conn, runners, _runner_row(runner))
 
@@ -220,12 +204,3 @@ def _runner_row(runner: Runner) -> dict[str, Any]:
 
 def _has_name(namespace: str, name: str) -> ColumnElement[bool]:
     return (runners.c.namespace == namespace) & (runners.c.name == sanitize_text(name))
-
-
-def _runner_from_row(row: Row[Any]) -> Runner:
-    decoded = {
-        "labels": tuple(load_json(row.labels)),
-        "host": convert(load_json(row.host), RunnerHost),
-        "instances": convert(load_json(row.instances or "{}"), Instances),
-    }
-    return Runner(**row._asdict() | decoded)

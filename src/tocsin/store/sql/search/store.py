@@ -11,7 +11,7 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.search.terms import Pattern, SearchHit, SearchTerm
 from tocsin.store.port.search import SearchQuery, SearchStore
 from tocsin.store.sql.common.base import StoreBase, read_transaction
-from tocsin.store.sql.common.rows import fold_case, load_json, sanitize_text
+from tocsin.store.sql.common.rows import load_json, sanitize_text
 from tocsin.store.sql.common.scans import has_at_most
 from tocsin.store.sql.jobs.tables import NOT_DELETED, job_tags, jobs
 from tocsin.store.sql.monitors.tables import monitor_tags, monitors
@@ -113,13 +113,6 @@ def _has_mostly_other_tags(conn: Connection, namespaces: Sequence[str] | None) -
     counts = load_storage_usage(conn).by_namespace
     searched = sum(counts.get(one, 0) for one in (counts if namespaces is None else namespaces))
     return not has_at_most(conn, select(job_tags.c.tag), TAGS_PER_JOB * searched)
-
-
-def contains_text(conn: Connection, column: ColumnElement[str], part: str) -> ColumnElement[bool]:
-    """Build the condition that a case-folded search column contains a text."""
-    # Avoid LIKE, which has wildcards and a pattern length limit.
-    position = func.instr if conn.dialect.name == "sqlite" else func.strpos
-    return position(column, fold_case(part)) > 0
 
 
 def _matches_any_pattern(

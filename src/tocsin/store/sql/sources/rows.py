@@ -7,8 +7,8 @@ from sqlalchemy import Connection, bindparam, select
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.domain.sources.model import Source
+from tocsin.store.sql.common.codecs import StructCodec
 from tocsin.store.sql.common.rows import sanitize_text
-from tocsin.store.sql.monitors.rows import StructCodec
 from tocsin.store.sql.resources.tables import documents
 
 _SOURCE = StructCodec(Source)

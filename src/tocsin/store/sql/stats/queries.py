@@ -1,20 +1,16 @@
 """Queries for ``/stats``."""
 
 from collections.abc import Sequence
-from typing import Any
 
-from sqlalchemy import Connection, false, func, select, text, true
+from sqlalchemy import Connection, func, select, text, true
 
 from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.stats.counters import ExecutionCounters, floor_to_minute
-from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import decode_execution_counts
 from tocsin.store.sql.deferred.tables import OPEN_ATTEMPT, deferred_attempts
 from tocsin.store.sql.executions.tables import executions
-from tocsin.store.sql.executions.unfinished import READ_JOB
-from tocsin.store.sql.jobs.tables import jobs, timers
+from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.stats import counters
 from tocsin.store.sql.stats.tables import tallies
 
@@ -63,23 +59,3 @@ def counts_by_minute(
                 counts.excused = counts.cancelled + counts.skipped
             by_minute.setdefault(minute, ExecutionCounters()).merge(counts)
     return list(by_minute.items())
-
-
-def load_next_fires(
-    conn: Connection, cache: JobCache, limit: int, namespace: str | None
-) -> list[tuple[Job, Millis]]:
-    """Return the next jobs to fire, with their due instants."""
-    rows: list[Any] = []
-    inside = [] if namespace is None else [jobs.c.namespace == namespace]
-    for exact in (false(), true()):
-        rows += conn.execute(
-            select(timers.c.due_at, *READ_JOB)
-            .select_from(timers.join(jobs, jobs.c.id == timers.c.job_id))
-            .where(timers.c.exact == exact, jobs.c.status == JobStatus.ACTIVE.value, *inside)
-            .where(timers.c.fire_at.is_distinct_from(jobs.c.skipped_fire_at))
-            .order_by(timers.c.due_at, timers.c.job_id)
-            .limit(limit)
-        ).all()
-    rows.sort(key=lambda row: (row.due_at, row.id))
-    found = cache.decode_rows(tuple(row)[1:] for row in rows[:limit])
-    return [(found[row.id], row.due_at) for row in rows[:limit] if row.id in found]

@@ -13,7 +13,8 @@ from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import At, Cron, Every, OnCalendar
 from tocsin.store.sql.common.job_cache import JobCache
-from tocsin.store.sql.common.rows import PAUSE_COLUMNS, Row
+from tocsin.store.sql.common.rows import Row
+from tocsin.store.sql.jobs.columns import PAUSE_COLUMNS
 
 NO_CONNECTION: Any = None
 
