@@ -12,6 +12,7 @@ from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.tables import facts
 from tocsin.store.sql.jobs.columns import PAUSE_COLUMNS
 from tocsin.store.sql.jobs.tables import job_capabilities
+from tocsin.store.sql.operations.tables import unfinished_operations
 from tocsin.store.sql.pools.tables import pool_entries
 from tocsin.store.sql.store import SqlStore
 
@@ -64,6 +65,7 @@ def with_claim_schema(conn: Connection) -> Iterator[None]:
     job_capabilities.create(conn)
     pool_entries.create(conn)
     facts.create(conn)
+    unfinished_operations.create(conn)
     conn.exec_driver_sql("ALTER TABLE executions ADD COLUMN original_fire_time BIGINT")
     conn.exec_driver_sql("ALTER TABLE executions ADD COLUMN context TEXT")
     for name in PAUSE_COLUMNS:
@@ -76,3 +78,4 @@ def with_claim_schema(conn: Connection) -> Iterator[None]:
     job_capabilities.drop(conn)
     pool_entries.drop(conn)
     facts.drop(conn)
+    unfinished_operations.drop(conn)

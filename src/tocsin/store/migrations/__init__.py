@@ -56,6 +56,7 @@ REVISIONS = (
     "0032",
     "0033",
     "0034",
+    "0035",
 )
 """All revision ids, oldest first."""
 
