@@ -31,12 +31,14 @@ NOT_AGED = {
     ),
     "rows of another resource, deleted with it": (
         "monitors monitor_tags watches documents secrets runners channel_states pool_buckets "
-        "pool_states reliability_digests"
+        "pool_states reliability_digests access_people"
     ),
     "unfinished work": (
         "signals output_messages parent_waits pool_entries component_problems reliability_journal"
     ),
-    "expired rows are deleted, whatever the retention": "nodes sessions api_keys parent_results",
+    "expired rows are deleted, whatever the retention": (
+        "nodes sessions sign_in_attempts api_keys parent_results"
+    ),
     "a fixed set of names": "counters facts",
 }
 """The names of the other tables, by reason."""

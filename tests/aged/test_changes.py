@@ -6,12 +6,13 @@ from tests.aged.costs import OLD, YOUNG, require_same_cost
 from tests.aged.meter import Meter
 from tests.aged.resources import FullInstallation
 from tests.api.access.callers import guarded
-from tests.api.operations import API, Operations
+from tests.api.operations import API, NEEDS_ACCOUNT, Operations
 from tests.support import build
 from tests.support.stores import make_store
 from tocsin.store.sql.common import scans
 
 NOT_MEASURED = {
+    NEEDS_ACCOUNT: "it does the work of a sign-in and of a link",
     f"{API}/cluster/members": "the members are stored in etcd",
     f"{API}/session/oidc": "it needs a provider, and stores a session as /session does",
 }

@@ -210,7 +210,8 @@ def make_api(
         max_monitors=max_monitors,
         degraded_ratio=degraded_ratio,
         retention=30 * DAY,
-        forget_keys=sign_in.clear_cache,
+        sign_in=sign_in,
+        sso_user=options["sso"].user_from_session if options.get("sso") else None,
         channels=ChannelDependencies(
             kinds=kinds, described=describe_kinds(kinds.values()), test=tell
         ),

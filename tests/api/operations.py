@@ -12,6 +12,9 @@ API = "/api/v1"
 FREE_FORM = {"body", "headers", "owns"}
 """Objects of the examples whose keys the user chooses. They are stored or sent as they are."""
 
+NEEDS_ACCOUNT = f"{API}/session/password/change"
+"""This never succeeds with a key; see `access/test_passwords.py`."""
+
 SLACK = {"kind": "slack", "settings": {"token": "xoxb-1-2-abc", "channel": "C0123456789"}}
 
 
@@ -32,6 +35,9 @@ class Operations:
         self.count += 1
         return f"name-{self.count}"
 
+    def email(self, name):
+        return f"{name}@example.com"
+
     def content(self, method, path):
         operation = self.document["paths"].get(path, {}).get(method, {})
         return operation.get("requestBody", {}).get("content", {}).get("application/json", {})
@@ -42,6 +48,8 @@ class Operations:
             body["jobs"] = [{**body["jobs"][0], "name": name}]
         if path == f"{API}/session" and body:
             body["key"] = ADMIN
+        if "email" in body:
+            body["email"] = self.email(name)
         return body | {key: name for key in ("name", "scheduler_id") if key in body}
 
     async def send(self, method, url, body=None):
@@ -52,6 +60,10 @@ class Operations:
     async def prepare(self, method, path):
         """Create what the path names; return the URL and the body."""
         name = self.choose_name(path)
+        if path.startswith(f"{API}/session/password") and path != NEEDS_ACCOUNT:
+            return path, await self._prepare_password(path, name)
+        if path == f"{API}/sessions:end":
+            return path, {"user": await self.create(f"{API}/people/{{ref}}", path, name)}
         url = path
         if found := re.match(r"(.*?)/\{\w+\}", path):
             url = path.replace(found[0], f"{found[1]}/{await self.create(found[0], path, name)}")
@@ -60,6 +72,16 @@ class Operations:
             await self.send("post", reports, {"status": "log", "message": "text"})
             url = url.format(report=(await self.send("get", reports))["items"][0]["id"])
         return url, self.example(method, path, name)
+
+    async def _prepare_password(self, path, name):
+        invited = await self.send(
+            "post", f"{API}/people", self.example("post", f"{API}/people", name)
+        )
+        body, link = self.example("post", path, name), {"token": invited["link"].partition("=")[2]}
+        if "token" in body:
+            return body | link
+        await self.api.client.post(f"{path}/set", json=link | {"password": body["password"]})
+        return body
 
     async def create(self, item, path, name):
         collection = item.rpartition("/")[0]
@@ -102,7 +124,7 @@ class Operations:
                     )
                 return name
         made = await self.send("post", collection, self.example("post", collection, name))
-        return made["id"] if collection.endswith(("/keys", "-tokens")) else name
+        return made["id"] if collection.endswith(("/keys", "-tokens", "/people")) else name
 
     def objects(self, schema, value, at=()):
         """Yield the path of each object that the schema describes, or that the example has."""

@@ -23,7 +23,7 @@ SECTIONS = {
     "Executions": [],
     "Monitors": [],
     "Alerting": ["Channels", "Rules", "Silences"],
-    "Settings": ["API keys", "Secrets", "Credentials", "Cluster", "Limits", "Audit log"],
+    "Settings": ["People", "API keys", "Secrets", "Credentials", "Cluster", "Limits", "Audit log"],
 }
 
 CRONTAB = """\

@@ -29,6 +29,7 @@ PAGES = {
     "monitor": f"/monitors/{LONG}",
     "monitor editor": f"/monitors/{LONG}/edit",
     "cluster": "/cluster",
+    "people": "/people",
     "keys": "/keys",
     "secrets": "/secrets",
     "audit": "/audit",

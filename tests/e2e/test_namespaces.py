@@ -90,6 +90,7 @@ def test_a_link_to_a_forbidden_namespace_survives_switching_the_key(
     page = visit(key=wrong).open("/ns/payments/incidents/1")
     expect(page.get_by_role("heading", level=1)).to_have_text("No access to payments")
     page.get_by_role("button", name="Switch account").click()
+    page.get_by_role("button", name="Use an API key").click()
     page.get_by_role("textbox", name="API key").fill(right)
     page.get_by_role("button", name="Sign in").click()
     expect(page.get_by_role("heading", level=1)).to_contain_text("charge-cards")

@@ -23,6 +23,7 @@ PAGES = {
     "cluster": "/cluster",
     "runners": "/runners",
     "limits": "/limits",
+    "people": "/people",
     "keys": "/keys",
     "secrets": "/secrets",
     "audit": "/audit",

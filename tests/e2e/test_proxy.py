@@ -60,6 +60,7 @@ def sign_in(visit, base, path):
 
     browser.page.on("response", check)
     page = browser.open(path)
+    page.get_by_role("button", name="Use an API key").click()
     page.get_by_label("API key").fill(KEY)
     page.keyboard.press("Enter")
     expect(page.get_by_role("button", name="Sign out")).to_be_visible()

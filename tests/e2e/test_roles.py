@@ -29,6 +29,7 @@ def new_key(node: Tocsin, role: str) -> dict[str, Any]:
 def test_sign_in_with_a_wrong_key_and_a_right_one(visit: VisitFactory, job: Any) -> None:
     look = visit(key=None)
     page = look.open("/jobs")
+    page.get_by_role("button", name="Use an API key").click()
     expect(page.get_by_role("textbox", name="API key")).to_be_focused()
     assert look.violations() == []
     page.get_by_role("textbox", name="API key").fill("wrong")

@@ -37,6 +37,7 @@ MINIMAL = {
     "key": {"role": "editor"},
     "limit": {"max_jobs": 1},
     "monitor": {},
+    "person": {"email": "ops@example.com", "role": "viewer"},
     "pool": {"concurrency": 1},
     "rule": {},
     "runner": {},

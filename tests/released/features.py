@@ -16,7 +16,7 @@ NOT_GUARDED = {
     "owner",  # Only clients interpret it.
     "scheduler",  # A status report; registration creates a monitor.
 }
-CREATED_BY_POST = ("/api/v1/keys", "/api/v1/runners")
+CREATED_BY_POST = ("/api/v1/keys", "/api/v1/runners", "/api/v1/people")
 SCHEDULE_FIELDS = {"job": "schedule", "monitor": "schedule", "silence": "recurring"}
 
 
@@ -45,7 +45,7 @@ def selectors(document, schema, path=""):
 def request_fields(openapi):
     """Yield each resource with the selectors of the requests that store it."""
     for path, methods in openapi["paths"].items():
-        found = re.fullmatch(r"/api/v1/([\w-]+)s(/\{\w+\})?", path)
+        found = re.fullmatch(r"/api/v1/([\w-]+)s(/\{\w+\})?", path.replace("people", "persons"))
         operation = methods.get("post" if path in CREATED_BY_POST else "put")
         if found and operation and found[1] not in NOT_GUARDED:
             schema = operation["requestBody"]["content"]["application/json"]["schema"]

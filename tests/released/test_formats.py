@@ -60,6 +60,8 @@ async def save(api, resource, fields):
     body = {
         name: value for name, value in (MINIMAL[resource] | fields).items() if value is not None
     }
+    if resource == "person":
+        return await api.client.post("/api/v1/people", json=body)
     if resource in {"key", "runner"}:
         return await api.client.post(f"/api/v1/{resource}s", json=body | {"name": "new"})
     return await api.client.put(f"/api/v1/{resource}s/new", json=body)

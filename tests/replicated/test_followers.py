@@ -169,6 +169,14 @@ def commands_on_the_file_go_through_the_leader(one: Member) -> None:
     assert made.returncode == 0, made.stdout
     key = {"Authorization": f"Bearer {json.loads(made.stdout)['key']}"}
     assert one.client.get("/api/v1/keys", headers=key).status_code == 200
+    one.post("/people", {"email": "ops@example.com", "role": "viewer"})
+    link = command(one, "people", "recover", "ops@example.com", "--database", one.database_url())
+    body = {"token": link.stdout.partition("#link=")[2].split()[0], "password": "a long phrase"}
+    with httpx.Client(base_url=one.client.base_url, trust_env=False) as browser:
+        assert browser.post("/api/v1/session/password/set", json=body).status_code == 204
+        assert browser.get("/api/v1/jobs").status_code == 200
+        assert command(one, "people", "remove", "ops@example.com").returncode == 0
+        assert browser.get("/api/v1/jobs").status_code == 401
     refused = command(one, "migrate", "--database", one.database_url())
     assert "is a copy in a replicated cluster" in refused.stdout
 

@@ -54,6 +54,7 @@ export const routes: RouteObject[] = [
           { path: "pools/new", lazy: lazyPage(() => import("./pages/PoolEditor")) },
           { path: "pools/:ref", lazy: lazyPage(() => import("./pages/Pool")) },
           { path: "pools/:ref/edit", lazy: lazyPage(() => import("./pages/PoolEditor")) },
+          { path: "people", lazy: lazyPage(() => import("./pages/People")) },
           { path: "keys", lazy: lazyPage(() => import("./pages/Keys")) },
           { path: "secrets", lazy: lazyPage(() => import("./pages/Secrets")) },
           { path: "limits", lazy: lazyPage(() => import("./pages/Limits")) },

@@ -12,7 +12,7 @@ from typing import Annotated, Any
 
 import typer
 
-from tocsin.cli.access import audit, keys, limits, login, namespaces, secrets, sessions
+from tocsin.cli.access import audit, keys, limits, login, namespaces, people, secrets, sessions
 from tocsin.cli.alerts import incidents
 from tocsin.cli.alerts import settings as alert_settings
 from tocsin.cli.apply import command as apply_command
@@ -124,6 +124,7 @@ for _name, _group in {
     "signing": secrets.signing_app,
     "cluster": members.app,
     "nodes": nodes.app,
+    "people": people.app,
     "keys": keys.app,
     "sessions": sessions.app,
     "limits": limits.app,

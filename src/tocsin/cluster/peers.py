@@ -17,6 +17,7 @@ from tocsin.domain.errors import (
     FieldProblem,
     InvalidInput,
     LeaseRevoked,
+    NotFound,
     NotLeader,
     StoreFull,
     StoreUnavailable,
@@ -51,7 +52,7 @@ def _decode_error(status: int, payload: dict[str, Any]) -> TocsinError:
         return LeaseRevoked(payload["incarnation"])
     if payload["code"] == InvalidInput.code:
         return InvalidInput([FieldProblem(**one) for one in payload["problems"]])
-    kinds: dict[str, type[TocsinError]] = {StoreFull.code: StoreFull, Conflict.code: Conflict}
+    kinds = {kind.code: kind for kind in (StoreFull, Conflict, NotFound)}
     kind = kinds.get(payload["code"], StoreUnavailable)
     return (NotLeader if status == NOT_LEADER_STATUS else kind)(payload["message"])
 

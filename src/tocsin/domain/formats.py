@@ -38,7 +38,9 @@ class Feature:
         )
 
 
-FEATURES: list[Feature] = []
+FEATURES: list[Feature] = [
+    Feature(6, "person"),
+]
 """What definitions can use in this format, and could not in the one before."""
 
 

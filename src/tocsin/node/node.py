@@ -55,6 +55,7 @@ from tocsin.node.outbound import OutboundComponents
 from tocsin.node.peer_events import PeerEvents
 from tocsin.node.processes.role import ProcessRole, SupervisorLink
 from tocsin.node.processes.siblings import SiblingTransport
+from tocsin.node.recovery import reset_directly
 from tocsin.node.replication.callbacks import NodeHooks
 from tocsin.node.serving import build_compat_config, check_readiness, make_server
 from tocsin.node.setting_checks import split_commas
@@ -79,7 +80,6 @@ from tocsin.telemetry.metrics import Metrics
 
 if TYPE_CHECKING:
     from tocsin.node.replication.participant import ClusterParticipant
-    from tocsin.services.access.sso import SingleSignOn
 
 log = structlog.stdlib.get_logger("tocsin")
 
@@ -139,7 +139,9 @@ class Node:
             now=clock.now,
             new_id=Uuid7(clock.now),
             lifetime=settings.session_lifetime,
+            accepts_passwords=settings.accepts_passwords,
         )
+        self._sso = make_sso(settings, self._sign_in, clock)
         self._rate = parse_rate(settings.rate_limit)
         self._rates = RateCounters(redis=settings.redis, prefix=f"tocsin:{cluster}")
         self._services = self._make_services()
@@ -273,6 +275,9 @@ class Node:
             receive=self._peer_events.receive,
             note_joined=self._services.members.record_join,
             make_key=lambda given, name: create_key_directly(keys, given, name, now()),
+            make_reset_link=partial(
+                reset_directly, self._services.people, link_base(self._settings, self._url)
+            ),
         )
         self.engine.become_follower()
         return self._participant.attach(api, hooks, self._metrics)
@@ -305,7 +310,8 @@ class Node:
             degraded_ratio=settings.degraded_ratio,
             retention=settings.retention,
             monitor_retention=settings.monitor_retention,
-            forget_keys=self._sign_in.clear_cache,
+            sign_in=self._sign_in,
+            sso_user=self._sso.user_from_session if self._sso else None,
             channels=ChannelDependencies(
                 kinds=self._out.kinds,
                 described=describe_kinds(self._out.kinds.values()),
@@ -323,10 +329,9 @@ class Node:
     def _make_context(self) -> ApiContext:
         settings, with_keys = self._settings, self._settings.auth == "on"
         failure_limiter = AuthFailureLimiter(shared=self._rates if self._rates.shared else None)
-        sso = make_sso(settings, self._sign_in, self._clock)
         return ApiContext(
-            sso=sso,
-            authenticator=KeyAuthenticator(self._sign_in, failure_limiter, sso)
+            sso=self._sso,
+            authenticator=KeyAuthenticator(self._sign_in, failure_limiter, self._sso)
             if with_keys
             else LoopbackAuthenticator(),
             services=self._services,
@@ -338,7 +343,7 @@ class Node:
             readiness=partial(
                 check_readiness, self._store_probe, self.engine, self._participant, self._stopping
             ),
-            examine=partial(self._examine, sso),
+            examine=self._examine,
             node_name=settings.node_name,
             now=self._clock.now,
             version=self._version,
@@ -356,9 +361,7 @@ class Node:
             demo=settings.demo,
         )
 
-    async def _examine(
-        self, sso: "SingleSignOn | None", send_test: bool
-    ) -> Mapping[str, CheckResult]:
+    async def _examine(self, send_test: bool) -> Mapping[str, CheckResult]:
         if (installed := installed_version("tocsin")) != self._version:
             # The checks would be imported from the other version.
             problem = f"this node runs {self._version}, but {installed} is installed"
@@ -370,7 +373,7 @@ class Node:
             settings=self._configured,
             now=self._clock.now,
             external=self._out.vault.external,
-            sso=sso,
+            sso=self._sso,
             own_problems=self.components.own_problems,
             store=self._store,
             out=self._out,

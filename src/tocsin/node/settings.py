@@ -130,6 +130,11 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
         "on",
         description="`off` disables authentication, for experiments. It needs a loopback `host`.",
     )
+    passwords: Literal["auto", "on", "off"] = Field(
+        "auto",
+        description="Whether people can sign in with a password. `auto` is on unless "
+        "`oidc_issuer` is set.",
+    )
     session_lifetime: Duration = Field(
         7 * 86_400_000,
         ge=60_000,
@@ -562,6 +567,12 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
     def replicated(self) -> bool:
         """Whether this is a node of a replicated cluster."""
         return bool(self.cluster or self.etcd)
+
+    @property
+    def accepts_passwords(self) -> bool:
+        """Whether accounts can sign in."""
+        wanted = not self.oidc_issuer if self.passwords == "auto" else self.passwords == "on"
+        return wanted and self.auth == "on"
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:

@@ -21,7 +21,6 @@ from tocsin.domain.errors import InvalidInput, StoreFull, StoreUnavailable, Tocs
 from tocsin.engine.clock import SharedClock, SystemClock
 from tocsin.engine.maintenance.clock_sync import create_store_clock
 from tocsin.node import databases
-from tocsin.node.first_key import create_key_directly
 from tocsin.node.listening import listen, listener_url
 from tocsin.node.node import Node
 from tocsin.node.processes.launch import child_command
@@ -29,8 +28,6 @@ from tocsin.node.processes.role import ProcessRole, pop_process_role
 from tocsin.node.processes.supervisor import Supervisor
 from tocsin.node.settings import Settings
 from tocsin.node.systemd import pop_ready_notifier
-from tocsin.services.access.keys import KeyService
-from tocsin.services.common.ids import Uuid7
 from tocsin.services.common.store_metadata import ensure_cluster_id
 from tocsin.store.port import Store  # noqa: TID251
 from tocsin.telemetry.logging import configure_logging, flush_logging
@@ -86,33 +83,6 @@ def migrate(settings: Settings, report: FindingReporter) -> None:
 def check_migrations(settings: Settings) -> None:
     """Raise ``SchemaMismatch`` if a migration is pending."""
     databases.check_schema(settings.database)
-
-
-def make_key(settings: Settings, request: Any, *, name: str = "") -> dict[str, Any]:
-    """Create an API key directly in the database, and return its JSON.
-
-    If ``request`` is ``None``, it is an admin key. Raises ``TocsinError`` on failure.
-    """
-
-    async def make() -> dict[str, Any]:
-        if databases.is_replica(settings.database):
-            from tocsin.node.replication.directory import NodeDirectory
-
-            return dict(
-                await NodeDirectory(settings.database).call_leader("make_key", [request, name])
-            )
-        store = databases.make_store(
-            settings.database, prepare=settings.database_prepare, lease_ttl=settings.lease_ttl
-        )
-        await store.open()
-        try:
-            clock = await create_store_clock(store)
-            keys = KeyService(store=store, now=clock.now, new_id=Uuid7(clock.now))
-            return await create_key_directly(keys, request, name, clock.now())
-        finally:
-            await store.close()
-
-    return asyncio.run(make())
 
 
 async def _supervise(settings: Settings, notify_ready: Callable[[], None]) -> int:

@@ -8,8 +8,12 @@ from tocsin.domain.access.keys import Rate
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.services.access.audit import AuditService
+from tocsin.services.access.authentication import SignInService
 from tocsin.services.access.cluster_members import MemberService
+from tocsin.services.access.directory import Directory, SsoUserLookup
 from tocsin.services.access.keys import KeyService
+from tocsin.services.access.passwords import PasswordService
+from tocsin.services.access.people import PeopleService
 from tocsin.services.access.user_sessions import UserSessionService
 from tocsin.services.alerts.active_silences import ActiveSilenceService
 from tocsin.services.alerts.channels import ChannelKind, SendTest
@@ -78,6 +82,8 @@ class Services(ResourceServices):
     cluster: ClusterService
     members: MemberService
     keys: KeyService
+    people: PeopleService
+    passwords: PasswordService
     user_sessions: UserSessionService
     audit: AuditService
     reports: ReportService
@@ -124,13 +130,14 @@ def make_services(
     max_batch: int,
     degraded_ratio: float,
     retention: Millis,
-    forget_keys: Callable[[], None],
+    sign_in: SignInService,
     channels: ChannelDependencies,
     by_ping_key: PingKeyLookup,
     workers: WorkerPool,
     max_monitors: int = 100_000,
     monitor_retention: Millis = 30 * DAY,
     rate: Rate | None = None,
+    sso_user: SsoUserLookup | None = None,
     credentials: CredentialCatalog | None = None,
 ) -> Services:
     """Build all services.
@@ -179,6 +186,8 @@ def make_services(
         schedules=schedules,
     )
     retry_scheduler = RetryScheduler(store=store, executions=executions, now=now)
+    keys = KeyService(store=store, now=now, new_id=new_id, forget=sign_in.clear_cache, rate=rate)
+    directory = Directory(store, sso_user)
     return Services(
         **vars(stored),
         executions=executions,
@@ -211,8 +220,14 @@ def make_services(
         bands=TimelinePeriodService(store=store, now=now),
         cluster=cluster,
         members=MemberService(store=store, membership=cluster.membership, now=now),
-        keys=KeyService(store=store, now=now, new_id=new_id, forget=forget_keys, rate=rate),
-        user_sessions=UserSessionService(store=store, now=now, new_id=new_id, forget=forget_keys),
+        keys=keys,
+        people=PeopleService(
+            directory=directory, sign_in=sign_in, keys=keys, now=now, new_id=new_id
+        ),
+        passwords=PasswordService(directory=directory, sessions=sign_in, now=now, new_id=new_id),
+        user_sessions=UserSessionService(
+            directory=directory, now=now, new_id=new_id, forget=sign_in.clear_cache
+        ),
         audit=AuditService(store=store),
         reports=ReportService(monitors=monitors, ingester=ingester, now=now, new_id=new_id),
         schedulers=RegistrationService(

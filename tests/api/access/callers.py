@@ -78,7 +78,7 @@ def make_guarded(store: Store, **options: Any) -> Guarded:
     api = make_api(
         store,
         clock=clock,
-        authenticator=KeyAuthenticator(sign_in, guesses),
+        authenticator=KeyAuthenticator(sign_in, guesses, options.get("sso")),
         sign_in=sign_in,
         headers={"Authorization": f"Bearer {ADMIN}"},
         **options,

@@ -49,6 +49,9 @@ class Team(Operations):
         headers = {"X-Token": "{{ secret.TOKEN }}"}
         return {"url": f"https://example.com/{self.namespace}", "headers": headers}
 
+    def email(self, name):
+        return f"{name}@{self.namespace}.example"
+
     def example(self, method, path, name):
         body = self._mark(super().example(method, path, name))
         if "resources" in body:

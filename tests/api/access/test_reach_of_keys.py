@@ -116,7 +116,9 @@ async def extend(chains):
     api.clock.now += 1_000  # Or a retry would be no newer than the failure.
     await chains.put("jobs/spare", ETL | LOG)
     later = await operations.send("post", f"{JOBS}/spare/trigger")
+    await operations.send("post", f"{API}/people", {"email": "a@example.com", "role": "viewer"})
     return names | {
+        "people": ["a@example.com"],
         "calendars": ["days", "stored"],
         "pools": ["db", "stored"],
         "silences": ["stored", quick["items"][0]["name"]],

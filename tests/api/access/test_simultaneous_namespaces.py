@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from tests.api.access.callers import guarded
 from tests.api.access.teams import ID, Team, with_links
-from tests.api.operations import API
+from tests.api.operations import API, NEEDS_ACCOUNT
 from tests.api.routes import COMPAT, routes
 from tests.support import build
 from tests.support.stores import TABLES, InMemory
@@ -34,14 +34,15 @@ PINGS = [("post", "/ping/{check}/fail"), ("post", "/ping/{key}/{slug}?create=1")
 """A middleware handles these, so they are not among the routes."""
 
 NEVER_ACCEPTED = {
+    NEEDS_ACCOUNT: "the teams use keys",
     f"{API}/session/oidc": "there is no identity provider",
     f"{API}/session/oidc/callback": "there is no identity provider",
     "/compat/scheduled-db/join": "the store is not replicated",
     "/api/docs/{name}": "it serves files",
 }
 
-BY_TOKEN = r"/runs/|/ping/\{check\}"
-"""A token or a runner's claim identifies the one run or monitor that these routes change."""
+BY_TOKEN = r"/runs/|/session/password|/ping/\{check\}"
+"""A token, password or runner's claim identifies the one row that these routes change."""
 
 BY_NAMESPACE = [
     f"delete {API}/calendars/{{name}}: facts",

@@ -232,6 +232,8 @@ def test_every_operation_succeeds_with_its_example() -> None:
     for operation in operations:
         if "/session/oidc" in operation.path:
             continue  # They need an identity provider: tests/security/test_sso.py
+        if "/session/password" in operation.path:
+            continue  # They need an account: tests/api/access/test_passwords.py
         if "/cluster/members" in operation.path:
             continue  # They need a replicated cluster: tests/replicated/test_members.py
         if "/backfills" in operation.path:
@@ -243,6 +245,8 @@ def test_every_operation_succeeds_with_its_example() -> None:
         if is_named and "name" in body.get("body", ()) and "/schedulers" not in operation.path:
             # An earlier operation may have taken the name of the example.
             case.body = {**case.body, "name": case.path_parameters.get("ref") or _new_name()}
+        if "email" in body.get("body", ()):
+            case.body = {**case.body, "email": f"{_new_name()}@example.com"}
         if operation.path.endswith("signing:reveal"):
             asyncio.run(SERVER.api.store.delete_secret("default", SIGNING))  # it is shown once only
         answer = case.call_and_validate(checks=CHECKS, headers=KEY)
@@ -269,6 +273,10 @@ async def _things(path: str, examples: Mapping[tuple[str, str], Any]) -> dict[st
         name = _new_name()
         await SERVER.api.ask("POST", f"{API_PATH}/runners", status=201, json={"name": name})
         return {"name": name}
+    if "/people/" in path:
+        invitation = {"email": f"{_new_name()}@example.com", "role": "viewer"}
+        await SERVER.api.ask("POST", f"{API_PATH}/people", status=201, json=invitation)
+        return {"ref": invitation["email"]}
     if "/enrolment-tokens/" in path:
         made = await SERVER.api.client.post(f"{API_PATH}/enrolment-tokens", json={})
         return {"id": made.json()["id"]}

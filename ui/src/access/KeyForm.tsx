@@ -4,15 +4,9 @@ import { useSession } from "../api/session";
 import { Advanced, EditResource, InlineForm, type Resource } from "../forms";
 import { optionalText } from "../lib/fields";
 import { ROLE_OF, type Role } from "../lib/permissions";
+import { ROLE_HELP } from "./roles";
 
 export type CreatedKey = KeyOut & { key: string };
-
-const ROLES: Record<Role, string> = {
-  viewer: "Read-only access.",
-  operator: "Can also trigger, pause, retry, ping, acknowledge and silence.",
-  editor: "Can also create, edit and delete resources.",
-  admin: "Can also manage keys and read the audit log.",
-};
 
 const NEW_KEY = {
   name: "",
@@ -55,8 +49,8 @@ export function KeyForm({ onCreated }: { onCreated: (key: CreatedKey) => void })
           />
           <NativeSelect
             label="Role"
-            description={ROLES[editor.form.role]}
-            data={Object.keys(ROLES)}
+            description={ROLE_HELP[editor.form.role]}
+            data={Object.keys(ROLE_HELP)}
             {...editor.input("role")}
           />
           <TextInput

@@ -1,4 +1,5 @@
 import { Button, Modal, Text } from "@mantine/core";
+import type { ReactNode } from "react";
 import { Code } from "../components/Code";
 
 /** A dialog with a secret that the server returns only once. */
@@ -6,10 +7,14 @@ export function OneTimeSecretDialog({
   title,
   secret,
   onClose,
+  label = "Key value",
+  children = "Copy the key now. It will not be shown again.",
 }: {
   title: string;
   secret: string | undefined;
   onClose: () => void;
+  label?: string;
+  children?: ReactNode;
 }) {
   return (
     <Modal
@@ -19,9 +24,9 @@ export function OneTimeSecretDialog({
       title={title}
     >
       <Text size="sm" mb={10}>
-        Copy the key now. It will not be shown again.
+        {children}
       </Text>
-      <Code text={secret ?? ""} wrap label="Key value" />
+      <Code text={secret ?? ""} wrap label={label} />
       <Button mt={14} fullWidth onClick={onClose}>
         Done
       </Button>

@@ -7,7 +7,7 @@ import { messageOf } from "../api/problem";
 import { ScrollX } from "../components/ScrollX";
 import { RelTime } from "../components/Time";
 
-/** Lists the single sign-on sessions. Renders nothing if there are none or access is denied. */
+/** Lists the sessions of people. Renders nothing if there are none or access is denied. */
 export function UserSessions() {
   const { data, refetch } = useQuery({
     queryKey: ["user-sessions"],
@@ -32,7 +32,7 @@ export function UserSessions() {
   const confirm = (user: string, subject: string) =>
     modals.openConfirmModal({
       title: `End all sessions of ${user}?`,
-      children: <Text size="sm">They can sign in again unless the provider refuses them.</Text>,
+      children: <Text size="sm">They can sign in again.</Text>,
       labels: { confirm: "End sessions", cancel: "Cancel" },
       confirmProps: { color: "red.8" },
       onConfirm: () => end.mutate(subject),

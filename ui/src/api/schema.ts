@@ -1751,6 +1751,72 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/people": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** List people */
+        get: operations["listPeople"];
+        put?: never;
+        /**
+         * Invite a person
+         * @description Returns a link that sets the password, once and within 7 days. No email is sent. The role cannot exceed the caller's rights.
+         */
+        post: operations["invitePerson"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/people/{ref}": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get a person */
+        get: operations["getPerson"];
+        put?: never;
+        post?: never;
+        /**
+         * Remove a person
+         * @description Ends their sessions. Disable a user of single sign-on at the provider first, or they can sign in again.
+         */
+        delete: operations["removePerson"];
+        options?: never;
+        head?: never;
+        /**
+         * Change an account's role
+         * @description Applies to the account's next request, on every node. Keys are unchanged.
+         */
+        patch: operations["setPersonRole"];
+        trace?: never;
+    };
+    "/api/v1/people/{ref}/reset": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Create a new link for an account
+         * @description Replaces any earlier link. The password stays valid until the link is used.
+         */
+        post: operations["resetPerson"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/plan": {
         parameters: {
             query?: never;
@@ -2396,6 +2462,83 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/session/password": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Sign a browser in with a password
+         * @description An unknown address gets the same response as a wrong password.
+         */
+        post: operations["signInWithPassword"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/session/password/change": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Change your password
+         * @description Ends the account's sessions, and gives this browser a new one.
+         */
+        post: operations["changePassword"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/session/password/link": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Check an invitation or a reset link */
+        post: operations["checkPasswordLink"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/session/password/set": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Set a password with a link
+         * @description Uses the link up, ends the account's sessions, and signs this browser in.
+         */
+        post: operations["setPassword"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/sessions": {
         parameters: {
             query?: never;
@@ -2403,7 +2546,7 @@ export interface paths {
             path?: never;
             cookie?: never;
         };
-        /** List the sessions of single sign-on */
+        /** List the sessions of people */
         get: operations["listUserSessions"];
         put?: never;
         post?: never;
@@ -3887,6 +4030,16 @@ export interface components {
          */
         Cause: "running" | "waiting" | "blocked" | "expected" | "succeeded" | "window" | "standby" | "unconfirmed" | "failed" | "missed" | "cancelled" | "history_expired" | "schedule_changed" | "before_creation" | "not_started" | "no_run";
         /**
+         * ChangePasswordIn
+         * @description The caller's password, and its replacement.
+         */
+        ChangePasswordIn: {
+            /** Current Password */
+            current_password: string;
+            /** Password */
+            password: string;
+        };
+        /**
          * ChannelIn
          * @description An alert destination.
          */
@@ -4839,7 +4992,7 @@ export interface components {
         EndSessionsIn: {
             /**
              * User
-             * @description The name, in any letter case, or `sub`.
+             * @description A name or address in any case, or `sub`.
              */
             user: string;
         };
@@ -5963,6 +6116,24 @@ export interface components {
             updated: number;
         };
         /**
+         * InvitationIn
+         * @description Somebody to invite.
+         */
+        InvitationIn: {
+            /** Email */
+            email: string;
+            /**
+             * Namespaces
+             * @description `*`: all. By default, an account keeps its namespaces, and a new one gets that of the request.
+             */
+            namespaces?: string[];
+            /**
+             * Role
+             * @enum {string}
+             */
+            role: "viewer" | "operator" | "editor" | "admin";
+        };
+        /**
          * JobBatchOut
          * @description The jobs created by a batch request, in request order.
          */
@@ -6718,7 +6889,7 @@ export interface components {
             rate_limit?: string | null;
             /**
              * Role
-             * @description `viewer` reads; `operator` also triggers, pauses, resumes, retries, cancels, pings and acknowledges; `editor` also defines; `admin` also manages keys and reads the audit log.
+             * @description `viewer` reads; `operator` also triggers, pauses, resumes, retries, cancels, pings and acknowledges; `editor` also defines; `admin` also manages keys and people, and reads the audit log.
              * @enum {string}
              */
             role: "viewer" | "operator" | "editor" | "admin";
@@ -8162,6 +8333,35 @@ export interface components {
             type: string;
         };
         /**
+         * PasswordLinkIn
+         * @description An invitation or a reset.
+         */
+        PasswordLinkIn: {
+            /**
+             * Token
+             * @description What follows `#link=`.
+             */
+            token: string;
+        };
+        /**
+         * PasswordLinkOut
+         * @description The account whose password a link sets.
+         */
+        PasswordLinkOut: {
+            /** Email */
+            email: string;
+        };
+        /**
+         * PasswordSignInIn
+         * @description The credentials of an account.
+         */
+        PasswordSignInIn: {
+            /** Email */
+            email: string;
+            /** Password */
+            password: string;
+        };
+        /**
          * PastSpanOut
          * @description A span of a job's timeline that covers one or more consecutive past executions.
          */
@@ -8318,6 +8518,182 @@ export interface components {
          * @enum {string}
          */
         PeriodState: "in_progress" | "done" | "uncertain" | "open" | "waived" | "unknown" | "dropped";
+        /**
+         * PersonOut
+         * @description An account, or somebody who has signed in through single sign-on.
+         */
+        PersonOut: {
+            /**
+             * Created At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            created_at: string;
+            /**
+             * Email
+             * @description A provider may not have verified it.
+             */
+            email: string | null;
+            /** Id */
+            id: string;
+            /** Invited By */
+            invited_by: string | null;
+            /** Link Expires At */
+            link_expires_at: string | null;
+            /**
+             * Manageable
+             * @description Whether the caller has all of their rights.
+             */
+            manageable: boolean;
+            /**
+             * Name
+             * @description As in the audit log.
+             */
+            name: string;
+            /**
+             * Roles
+             * @description In the caller's namespaces; `*`: all others.
+             */
+            roles: {
+                [key: string]: "viewer" | "operator" | "editor" | "admin";
+            };
+            /**
+             * Sign In
+             * @enum {string}
+             */
+            sign_in: "password" | "sso";
+            /** Signed In At */
+            signed_in_at: string | null;
+            /**
+             * Status
+             * @description `expired`: the invitation was not used in time.
+             * @enum {string}
+             */
+            status: "active" | "invited" | "expired";
+        };
+        /**
+         * PersonPage
+         * @description All people in the caller's namespaces.
+         */
+        PersonPage: {
+            /** Items */
+            items: components["schemas"]["PersonOut"][];
+            /**
+             * Next Cursor
+             * @description Cursor of the next page; null on the last. Other pages may be short or empty.
+             */
+            next_cursor: string | null;
+        };
+        /**
+         * PersonWithKeysOut
+         * @description A person with the active keys that they created, directly or with such a key.
+         */
+        PersonWithKeysOut: {
+            /**
+             * Created At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            created_at: string;
+            /**
+             * Email
+             * @description A provider may not have verified it.
+             */
+            email: string | null;
+            /** Id */
+            id: string;
+            /** Invited By */
+            invited_by: string | null;
+            /** Keys */
+            keys: components["schemas"]["KeyOut"][];
+            /** Link Expires At */
+            link_expires_at: string | null;
+            /**
+             * Manageable
+             * @description Whether the caller has all of their rights.
+             */
+            manageable: boolean;
+            /**
+             * Name
+             * @description As in the audit log.
+             */
+            name: string;
+            /**
+             * Roles
+             * @description In the caller's namespaces; `*`: all others.
+             */
+            roles: {
+                [key: string]: "viewer" | "operator" | "editor" | "admin";
+            };
+            /**
+             * Sign In
+             * @enum {string}
+             */
+            sign_in: "password" | "sso";
+            /** Signed In At */
+            signed_in_at: string | null;
+            /**
+             * Status
+             * @description `expired`: the invitation was not used in time.
+             * @enum {string}
+             */
+            status: "active" | "invited" | "expired";
+        };
+        /**
+         * PersonWithLinkOut
+         * @description An account with the link that sets its password, which is shown only once.
+         */
+        PersonWithLinkOut: {
+            /**
+             * Created At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            created_at: string;
+            /**
+             * Email
+             * @description A provider may not have verified it.
+             */
+            email: string | null;
+            /** Id */
+            id: string;
+            /** Invited By */
+            invited_by: string | null;
+            /** Link */
+            link: string;
+            /** Link Expires At */
+            link_expires_at: string | null;
+            /**
+             * Manageable
+             * @description Whether the caller has all of their rights.
+             */
+            manageable: boolean;
+            /**
+             * Name
+             * @description As in the audit log.
+             */
+            name: string;
+            /**
+             * Roles
+             * @description In the caller's namespaces; `*`: all others.
+             */
+            roles: {
+                [key: string]: "viewer" | "operator" | "editor" | "admin";
+            };
+            /**
+             * Sign In
+             * @enum {string}
+             */
+            sign_in: "password" | "sso";
+            /** Signed In At */
+            signed_in_at: string | null;
+            /**
+             * Status
+             * @description `expired`: the invitation was not used in time.
+             * @enum {string}
+             */
+            status: "active" | "invited" | "expired";
+        };
         /**
          * Phase
          * @description The progress of a deferred attempt.
@@ -8953,6 +9329,24 @@ export interface components {
             period: components["schemas"]["JobPeriodOut"];
             /** Timezone */
             timezone: string;
+        };
+        /**
+         * RemovalOut
+         * @description The result of removing a person.
+         */
+        RemovalOut: {
+            /**
+             * Ended
+             * @description The number of sessions.
+             */
+            ended: number;
+            /**
+             * Keys
+             * @description Their keys that stay valid.
+             */
+            keys: components["schemas"]["KeyOut"][];
+            /** Revoked Keys */
+            revoked_keys: components["schemas"]["KeyOut"][];
         };
         /**
          * RepairIn
@@ -9594,6 +9988,22 @@ export interface components {
             max_attempts: number;
             /** On */
             on: string[];
+        };
+        /**
+         * RoleIn
+         * @description An account's role, and where it applies.
+         */
+        RoleIn: {
+            /**
+             * Namespaces
+             * @description `*`: all. By default, an account keeps its namespaces, and a new one gets that of the request.
+             */
+            namespaces?: string[];
+            /**
+             * Role
+             * @enum {string}
+             */
+            role: "viewer" | "operator" | "editor" | "admin";
         };
         /**
          * RotateIn
@@ -10383,12 +10793,12 @@ export interface components {
             role: "viewer" | "operator" | "editor" | "admin";
             /** Tags */
             tags: string[] | null;
-            /** @description Only with single sign-on. */
+            /** @description Absent for a key. */
             user?: components["schemas"]["SessionUserOut"];
         };
         /**
          * SessionUserOut
-         * @description A user who signed in through the OpenID Connect provider.
+         * @description A user who signed in with a password, or through the OpenID Connect provider.
          */
         SessionUserOut: {
             /** Name */
@@ -10400,8 +10810,26 @@ export interface components {
             roles: {
                 [key: string]: "viewer" | "operator" | "editor" | "admin";
             };
+            /**
+             * Sign In
+             * @enum {string}
+             */
+            sign_in: "password" | "sso";
             /** Subject */
             subject: string;
+        };
+        /**
+         * SetPasswordIn
+         * @description An invitation or a reset, and the password to set.
+         */
+        SetPasswordIn: {
+            /** Password */
+            password: string;
+            /**
+             * Token
+             * @description What follows `#link=`.
+             */
+            token: string;
         };
         /**
          * SettingOut
@@ -11552,7 +11980,7 @@ export interface components {
         Trouble: "failed" | "missed" | "late" | "overrun" | "stale" | "never_reported" | "silent" | "unavailable" | "degraded";
         /**
          * UserSessionOut
-         * @description A browser in which a user has signed in through the OpenID provider.
+         * @description A browser in which a person has signed in.
          */
         UserSessionOut: {
             /** Address */
@@ -11571,7 +11999,7 @@ export interface components {
             expires_at: string;
             /**
              * Subject
-             * @description The claim `sub`.
+             * @description The claim `sub`, or an account's id.
              */
             subject: string;
             /** User */
@@ -11681,6 +12109,7 @@ export type CallbackIn = components['schemas']['CallbackIn'];
 export type CapacitiesOut = components['schemas']['CapacitiesOut'];
 export type CapacityOut = components['schemas']['CapacityOut'];
 export type Cause = components['schemas']['Cause'];
+export type ChangePasswordIn = components['schemas']['ChangePasswordIn'];
 export type ChannelIn = components['schemas']['ChannelIn'];
 export type ChannelKindList = components['schemas']['ChannelKindList'];
 export type ChannelKindOut = components['schemas']['ChannelKindOut'];
@@ -11760,6 +12189,7 @@ export type IncidentPage = components['schemas']['IncidentPage'];
 export type IncidentRetriesIn = components['schemas']['IncidentRetriesIn'];
 export type IncidentTimelineOut = components['schemas']['IncidentTimelineOut'];
 export type InventoryChangesOut = components['schemas']['InventoryChangesOut'];
+export type InvitationIn = components['schemas']['InvitationIn'];
 export type JobBatchOut = components['schemas']['JobBatchOut'];
 export type JobCounts = components['schemas']['JobCounts'];
 export type JobIn = components['schemas']['JobIn'];
@@ -11831,6 +12261,9 @@ export type ParameterIn = components['schemas']['ParameterIn'];
 export type ParameterOut = components['schemas']['ParameterOut'];
 export type ParentOut = components['schemas']['ParentOut'];
 export type PartyOut = components['schemas']['PartyOut'];
+export type PasswordLinkIn = components['schemas']['PasswordLinkIn'];
+export type PasswordLinkOut = components['schemas']['PasswordLinkOut'];
+export type PasswordSignInIn = components['schemas']['PasswordSignInIn'];
 export type PastSpanOut = components['schemas']['PastSpanOut'];
 export type PastStepOut = components['schemas']['PastStepOut'];
 export type PauseIn = components['schemas']['PauseIn'];
@@ -11840,6 +12273,10 @@ export type PeriodList = components['schemas']['PeriodList'];
 export type PeriodOut = components['schemas']['PeriodOut'];
 export type PeriodRunOut = components['schemas']['PeriodRunOut'];
 export type PeriodState = components['schemas']['PeriodState'];
+export type PersonOut = components['schemas']['PersonOut'];
+export type PersonPage = components['schemas']['PersonPage'];
+export type PersonWithKeysOut = components['schemas']['PersonWithKeysOut'];
+export type PersonWithLinkOut = components['schemas']['PersonWithLinkOut'];
 export type Phase = components['schemas']['Phase'];
 export type PlanIn = components['schemas']['PlanIn'];
 export type PlanOut = components['schemas']['PlanOut'];
@@ -11870,6 +12307,7 @@ export type ReliabilityFigures = components['schemas']['ReliabilityFigures'];
 export type ReliabilityOut = components['schemas']['ReliabilityOut'];
 export type ReliabilityRow = components['schemas']['ReliabilityRow'];
 export type RemainingPeriodOut = components['schemas']['RemainingPeriodOut'];
+export type RemovalOut = components['schemas']['RemovalOut'];
 export type RepairIn = components['schemas']['RepairIn'];
 export type RepairOut = components['schemas']['RepairOut'];
 export type RepairStepOut = components['schemas']['RepairStepOut'];
@@ -11890,6 +12328,7 @@ export type RetriesIn = components['schemas']['RetriesIn'];
 export type RetriesOut = components['schemas']['RetriesOut'];
 export type RetryIn = components['schemas']['RetryIn'];
 export type RetryOut = components['schemas']['RetryOut'];
+export type RoleIn = components['schemas']['RoleIn'];
 export type RotateIn = components['schemas']['RotateIn'];
 export type RotationIn = components['schemas']['RotationIn'];
 export type RuleIn = components['schemas']['RuleIn'];
@@ -11919,6 +12358,7 @@ export type SentOut = components['schemas']['SentOut'];
 export type SessionKeyOut = components['schemas']['SessionKeyOut'];
 export type SessionOut = components['schemas']['SessionOut'];
 export type SessionUserOut = components['schemas']['SessionUserOut'];
+export type SetPasswordIn = components['schemas']['SetPasswordIn'];
 export type SettingOut = components['schemas']['SettingOut'];
 export type Severity = components['schemas']['Severity'];
 export type ShownRequestOut = components['schemas']['ShownRequestOut'];
@@ -26024,6 +26464,637 @@ export interface operations {
             };
         };
     };
+    listPeople: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description People, by name */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonPage"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    invitePerson: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "email": "ops@example.com",
+                 *       "role": "operator"
+                 *     }
+                 */
+                "application/json": components["schemas"]["InvitationIn"];
+            };
+        };
+        responses: {
+            /** @description The new account */
+            201: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonWithLinkOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    getPerson: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id, email address or name of a person. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The person */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonWithKeysOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    removePerson: {
+        parameters: {
+            query?: {
+                /** @description Also revoke their keys, except the last admin key. */
+                revoke_keys?: boolean;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id, email address or name of a person. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description What has ended, and what has not */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["RemovalOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    setPersonRole: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id, email address or name of a person. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "role": "editor"
+                 *     }
+                 */
+                "application/json": components["schemas"]["RoleIn"];
+            };
+        };
+        responses: {
+            /** @description The account */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    resetPerson: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id, email address or name of a person. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The account */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PersonWithLinkOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     planFile: {
         parameters: {
             query?: never;
@@ -30716,6 +31787,482 @@ export interface operations {
             };
             /** @description The database is unavailable; retry */
             503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    signInWithPassword: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "email": "ops@example.com",
+                 *       "password": "a long and unusual phrase"
+                 *     }
+                 */
+                "application/json": components["schemas"]["PasswordSignInIn"];
+            };
+        };
+        responses: {
+            /** @description Signed in */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    changePassword: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "current_password": "the phrase until now",
+                 *       "password": "a long and unusual phrase"
+                 *     }
+                 */
+                "application/json": components["schemas"]["ChangePasswordIn"];
+            };
+        };
+        responses: {
+            /** @description The password is changed */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    checkPasswordLink: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "token": "0123456789abcdefghijklmnopqrstuvwxyzABCDEFG"
+                 *     }
+                 */
+                "application/json": components["schemas"]["PasswordLinkIn"];
+            };
+        };
+        responses: {
+            /** @description The link is valid */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["PasswordLinkOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    setPassword: {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "token": "0123456789abcdefghijklmnopqrstuvwxyzABCDEFG",
+                 *       "password": "a long and unusual phrase"
+                 *     }
+                 */
+                "application/json": components["schemas"]["SetPasswordIn"];
+            };
+        };
+        responses: {
+            /** @description Signed in */
+            204: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content?: never;
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
                 headers: {
                     [name: string]: unknown;
                 };

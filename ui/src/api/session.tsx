@@ -21,7 +21,7 @@ export interface SessionOut {
   tags?: string[] | null;
   csrf_token?: string | null;
   key?: { id: string; name: string; prefix: string } | null;
-  user?: { name: string; roles: Record<string, Role> };
+  user?: { name: string; roles: Record<string, Role>; sign_in?: "password" | "sso" };
 }
 
 export interface Session {
@@ -29,6 +29,9 @@ export interface Session {
   role: Role;
   /** The name of the key or user. */
   keyName: string | null;
+  keyId?: string;
+  /** The address of the account, after a sign-in with a password. */
+  account?: string;
   /** The namespace in the URL. */
   namespace: string;
   namespaces: readonly string[];
@@ -43,6 +46,9 @@ export interface Session {
 
 /** A localStorage key written on sign-out. Its `storage` event notifies the other tabs. */
 const SIGNED_OUT_KEY = "tocsin.signed-out";
+
+/** The localStorage key of how this browser last signed in. */
+export const SIGN_IN_METHOD_KEY = "tocsin.sign-in";
 
 const Context = createContext<Session | null>(null);
 
@@ -78,6 +84,9 @@ export function useSessionQuery() {
     queryKey: ["session"],
     queryFn: () => (features.has("session") ? fetchSession() : NO_AUTH_SESSION),
     staleTime: Number.POSITIVE_INFINITY,
+    // An admin may change a person's role, and another tab their password.
+    refetchInterval: (query) => (query.state.data?.user ? 30_000 : false),
+    refetchOnWindowFocus: (query) => (query.state.data?.user ? "always" : false),
     retry: (failures, error) => error instanceof ApiError && error.unreachable && failures < 1_000,
     retryDelay: 2_000,
   });
@@ -109,6 +118,9 @@ export function SessionProvider({
     };
   }, [client]);
 
+  const method = session.user?.sign_in ?? "key";
+  useEffect(() => localStorage.setItem(SIGN_IN_METHOD_KEY, method), [method]);
+
   // A user's role depends on the namespace.
   const roles = new Map(Object.entries(session.user?.roles ?? {}));
   const role = roles.get(namespace) ?? roles.get("*") ?? session.role;
@@ -124,6 +136,8 @@ export function SessionProvider({
       auth: session.auth,
       role,
       keyName: (session.user ?? session.key)?.name ?? null,
+      keyId: session.key?.id,
+      account: session.user?.sign_in === "password" ? session.user.name : undefined,
       namespace,
       namespaces: [...new Set([namespace, ...(session.namespaces ?? [])])].sort(),
       allNamespaces: grant.allNamespaces,

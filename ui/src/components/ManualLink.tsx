@@ -7,6 +7,7 @@ const PAGES: Record<string, string> = {
   "": "concepts.md",
   start: "usage/ui.md#first-steps",
   namespaces: "guides/teams.md",
+  people: "guides/people.md",
   timeline: "usage/ui.md",
   jobs: "usage/lifecycle.md",
   executions: "usage/lifecycle.md",

@@ -20,6 +20,7 @@ import {
   IconTerminal2,
   IconTimeline,
   IconUrgent,
+  IconUsers,
 } from "@tabler/icons-react";
 import type { ReactNode } from "react";
 import { Link, useLocation } from "react-router";
@@ -42,6 +43,7 @@ export const PAGE_ICONS: Record<string, ReactNode> = {
   "/pools": <IconStack2 size={16} stroke={1.75} aria-hidden="true" />,
   "/runners": <IconTerminal2 size={16} stroke={1.75} aria-hidden="true" />,
   "/cluster": <IconServer2 size={16} stroke={1.75} aria-hidden="true" />,
+  "/people": <IconUsers size={16} stroke={1.75} aria-hidden="true" />,
   "/keys": <IconKey size={16} stroke={1.75} aria-hidden="true" />,
   "/credentials": <IconCertificate size={16} stroke={1.75} aria-hidden="true" />,
   "/secrets": <IconLock size={16} stroke={1.75} aria-hidden="true" />,

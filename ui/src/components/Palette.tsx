@@ -35,6 +35,7 @@ interface Command {
   id: string;
   label: string;
   detail?: string;
+  keywords?: string;
   hint?: string;
   icon: ReactNode;
   run: () => void;
@@ -100,6 +101,7 @@ export default function Palette({
       label: `Go to ${item.label}`,
       detail: item.section === item.label ? undefined : item.section,
       hint: `g ${item.key}`,
+      keywords: item.keywords,
       icon: <IconArrowRight size={16} aria-hidden="true" />,
       run: go(item.path),
     })),
@@ -154,7 +156,11 @@ export default function Palette({
   ];
   const words = query.toLowerCase().split(/\s+/).filter(Boolean);
   const matchingCommands = commands.filter((command) =>
-    words.every((word) => `${command.label} ${command.detail ?? ""}`.toLowerCase().includes(word)),
+    words.every((word) =>
+      `${command.label} ${command.detail ?? ""} ${command.keywords ?? ""}`
+        .toLowerCase()
+        .includes(word),
+    ),
   );
   const results = (debouncedQuery && hits.data?.items) || [];
   const open = (route: string, targetNamespace: string) =>

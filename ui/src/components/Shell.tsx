@@ -12,6 +12,7 @@ import {
   IconClock,
   IconDeviceDesktop,
   IconKeyboard,
+  IconLock,
   IconLogout,
   IconMenu2,
   IconMoon,
@@ -31,6 +32,7 @@ import { BASE } from "../lib/base";
 import { ALL_NAMESPACES, type NavItem, navFor } from "../lib/nav";
 import { allZones, setZone, useZone } from "../lib/prefs";
 import { clockTime, LOCAL_ZONE } from "../lib/time";
+import { accountOffer } from "../people/offer";
 import { Logo } from "./Logo";
 import { ManualLink } from "./ManualLink";
 import { MissingNamespace } from "./MissingNamespace";
@@ -40,6 +42,8 @@ import { PageScroll } from "./PageScroll";
 import { useShortcuts } from "./shortcuts";
 import { Tooltips } from "./Tooltips";
 
+const OwnAccount = lazy(() => import("../people/OwnAccount"));
+const PasswordDialog = lazy(() => import("../people/PasswordDialog"));
 const Palette = lazy(() => import("./Palette"));
 const ShortcutHelp = lazy(() => import("./ShortcutHelp"));
 
@@ -49,6 +53,7 @@ export function Shell() {
   if (session.namespaces.length > 1 && session.tags === null) items.unshift(ALL_NAMESPACES);
   const [menu, { open, close }] = useDisclosure();
   const [palette, setPalette] = useState(false);
+  const [password, setPassword] = useState(false);
   const [help, setHelp] = useState(false);
   const { pathname } = useLocation();
   const client = useQueryClient();
@@ -67,7 +72,16 @@ export function Shell() {
   // biome-ignore lint/correctness/useExhaustiveDependencies: the menu closes when the page changes
   useEffect(close, [pathname]);
 
-  const sidebar = <SidebarContent items={items} openHelp={() => setHelp(true)} />;
+  const sidebar = (
+    <SidebarContent
+      items={items}
+      openHelp={() => setHelp(true)}
+      openPassword={() => {
+        close();
+        setPassword(true);
+      }}
+    />
+  );
   return (
     <>
       <a className="skip-link" href="#content">
@@ -111,6 +125,9 @@ export function Shell() {
             <MissingNamespace />
             <div className="main-inner">
               <Suspense fallback={null}>
+                {accountOffer.isOpen(session.keyId) && <OwnAccount />}
+              </Suspense>
+              <Suspense fallback={null}>
                 <Outlet />
               </Suspense>
             </div>
@@ -123,6 +140,9 @@ export function Shell() {
       </Drawer>
       <Suspense fallback={null}>
         {palette && <Palette items={items} icons={PAGE_ICONS} onClose={() => setPalette(false)} />}
+        {password && session.account && (
+          <PasswordDialog email={session.account} onClose={() => setPassword(false)} />
+        )}
         {help && <ShortcutHelp items={items} onClose={() => setHelp(false)} />}
       </Suspense>
       <Announcer />
@@ -131,7 +151,15 @@ export function Shell() {
   );
 }
 
-function SidebarContent({ items, openHelp }: { items: readonly NavItem[]; openHelp: () => void }) {
+function SidebarContent({
+  items,
+  openHelp,
+  openPassword,
+}: {
+  items: readonly NavItem[];
+  openHelp: () => void;
+  openPassword: () => void;
+}) {
   const session = useSession();
   return (
     <>
@@ -157,6 +185,12 @@ function SidebarContent({ items, openHelp }: { items: readonly NavItem[]; openHe
             <IconKeyboard size={16} stroke={1.75} aria-hidden="true" />
           </button>
         </div>
+        {session.account && (
+          <button type="button" className="side-button" onClick={openPassword}>
+            <IconLock size={16} stroke={1.75} aria-hidden="true" />
+            Change password
+          </button>
+        )}
         {session.auth === "on" && (
           <button type="button" className="side-button" onClick={() => void session.signOut()}>
             <IconLogout size={16} stroke={1.75} aria-hidden="true" />

@@ -31,6 +31,10 @@ const VERBS: Record<string, string> = {
   create_batch: "Created",
   acknowledge: "Acknowledged",
   close: "Closed",
+  invite: "Invited",
+  remove: "Removed",
+  reset: "Created a link for",
+  set_password: "Set the password of",
   drain: "Drained",
 };
 

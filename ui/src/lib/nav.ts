@@ -23,6 +23,8 @@ export interface NavItem {
   needs?: [Action, RequiredScope?];
   /** Another path, which has no item of its own and highlights this one. */
   includes?: string;
+  /** Further words by which the search finds the page. */
+  keywords?: string;
 }
 
 /** All pages, in display order. */
@@ -53,6 +55,15 @@ export const NAV: readonly NavItem[] = [
   },
   { path: "/rules", label: "Rules", section: "Alerting", key: "r", feature: "rules" },
   { path: "/silences", label: "Silences", section: "Alerting", key: "q", feature: "silences" },
+  {
+    path: "/people",
+    label: "People",
+    section: "Settings",
+    key: "w",
+    feature: "people",
+    needs: ["admin", ALL_TAGS],
+    keywords: "invite users members team colleagues accounts roles reset password",
+  },
   {
     path: "/keys",
     label: "API keys",
@@ -131,6 +142,7 @@ const FEATURES_WITH_PAGE = new Set([
   "channels",
   "rules",
   "silences",
+  "people",
   "keys",
   "secrets",
   "credentials",

@@ -7,12 +7,11 @@ import { useState } from "react";
 import { type CreatedKey, KeyForm } from "../access/KeyForm";
 import { NewNamespace } from "../access/NewNamespace";
 import { OneTimeSecretDialog } from "../access/OneTimeSecretDialog";
-import { UserSessions } from "../access/UserSessions";
 import { fetchJson } from "../api/client";
 import { messageOf } from "../api/problem";
 import { keysQuery } from "../api/queries";
 import type { KeyOut } from "../api/schema";
-import { features, useSession } from "../api/session";
+import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { SkeletonLines } from "../components/Panel";
@@ -164,7 +163,6 @@ export default function Keys() {
           )}
         </ScrollX>
       )}
-      {features.has("sso") && <UserSessions />}
       <Modal opened={params.has("new")} onClose={() => change({ new: null })} title="New API key">
         <KeyForm
           onCreated={(key) => {

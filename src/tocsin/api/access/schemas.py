@@ -56,11 +56,12 @@ class SessionKeyOut(TypedDict):
 
 
 class SessionUserOut(TypedDict):
-    """A user who signed in through the OpenID Connect provider."""
+    """A user who signed in with a password, or through the OpenID Connect provider."""
 
     subject: str
     name: str
     roles: Annotated[dict[str, RoleOut], Field(description="By namespace; `*`: all others.")]
+    sign_in: Literal["password", "sso"]
 
 
 class SessionOut(TypedDict):
@@ -78,7 +79,7 @@ class SessionOut(TypedDict):
     key: Annotated[
         SessionKeyOut | None, Field(description="null for a user, or if `auth` is `off`.")
     ]
-    user: NotRequired[Annotated[SessionUserOut, Field(description="Only with single sign-on.")]]
+    user: NotRequired[Annotated[SessionUserOut, Field(description="Absent for a key.")]]
     csrf_token: Annotated[
         str | None,
         Field(
@@ -166,6 +167,7 @@ def session_json(caller: Caller, auth: str, namespaces: Sequence[str]) -> Sessio
             "subject": user.subject,
             "name": user.name,
             "roles": {namespace: role.value for namespace, role in user.roles.items()},
+            "sign_in": "password" if user.is_account else "sso",
         }
     return rendered
 

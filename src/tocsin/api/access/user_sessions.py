@@ -1,4 +1,4 @@
-"""Admin routes that list and end the browser sessions of single sign-on users."""
+"""Admin routes that list and end the browser sessions of people."""
 
 from typing import Annotated
 
@@ -14,6 +14,7 @@ from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.api.http.warnings import warn
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
 from tocsin.services.access.user_sessions import EndSessionsIn
@@ -22,10 +23,10 @@ PREFIX = "/api/v1/sessions"
 
 
 class UserSessionOut(TypedDict):
-    """A browser in which a user has signed in through the OpenID provider."""
+    """A browser in which a person has signed in."""
 
     user: str
-    subject: Annotated[str, Field(description="The claim `sub`.")]
+    subject: Annotated[str, Field(description="The claim `sub`, or an account's id.")]
     address: str
     created_at: Instant
     expires_at: Instant
@@ -49,7 +50,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.get(
         PREFIX,
-        summary="List the sessions of single sign-on",
+        summary="List the sessions of people",
         responses=response_docs(200, UserSessionPage, "The open sessions, oldest first"),
     )
     @requires(Action.ADMIN, all_namespaces=True)
@@ -77,5 +78,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.ADMIN, all_namespaces=True)
     async def end_user_sessions(request: Request) -> Response:
         ended = await scoped(request).end(await read_json(request, context.body_limits.body))
+        if not ended.is_known:
+            warn(request, "nobody is known by this name or address, so nobody was signed out")
         keys = [key_json(key, context.now()) for key in ended.keys]
         return json_response({"ended": ended.count, "keys": keys})

@@ -23,7 +23,7 @@ from tocsin.domain.access.permissions import (
     Grant,
     is_namespace,
 )
-from tocsin.domain.access.sso_users import User
+from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.errors import Forbidden, InvalidInput, NotFound, StoreError
 from tocsin.domain.value import Value
 from tocsin.services.access.authentication import NewSession, SignInService, csrf_token
@@ -56,7 +56,6 @@ class Caller(Value, frozen=True, kw_only=True):
     """The authenticated sender of a request, with its permissions, namespace and session."""
 
     scope: CallerScope
-    user: User | None = None
     session: Session | None = None
     csrf: str | None = None
     """The CSRF token required for writes in this session."""
@@ -64,8 +63,13 @@ class Caller(Value, frozen=True, kw_only=True):
     """Whether the request explicitly names a namespace."""
 
     @property
+    def user(self) -> User | None:
+        """The person, or the sender of a JWT; ``None`` for an API key."""
+        return self.scope.user
+
+    @property
     def key(self) -> ApiKey | None:
-        """The caller's API key; ``None`` for a single sign-on user or if authentication is off."""
+        """The caller's API key; ``None`` for a user, or if authentication is off."""
         return self.scope.key
 
     @property
@@ -280,8 +284,8 @@ class KeyAuthenticator:
             )
         owner: ApiKey | User | None
         owner, session = await self._sign_in.authenticate_session(token) or (None, None)
-        if session is not None and session.identity is not None and self._sso is not None:
-            owner = self._sso.user_from_session(session.identity)
+        if owner is None and session and session.identity and self._sso is not None:
+            owner = self._sso.user_from_session(Identity.decode(session.identity))
         if owner is None:
             raise unauthorized_error("the session has ended; sign in again")
         csrf = csrf_token(token)
@@ -443,8 +447,8 @@ def _build_caller(
             actor=actor,
             address=get_client_address(request),
             key=key,
+            user=user,
         ),
-        user=user,
         session=session,
         csrf=csrf,
         named_namespace=named is not None,

@@ -35,11 +35,11 @@ class AuthFailureLimiter:
 
     def may_be_limited(self, address: str) -> bool:
         """Return whether an address might be throttled, without querying the shared counter."""
-        return self._shared is not None or _normalize_address(address) in self._full_until
+        return self._shared is not None or normalize_address(address) in self._full_until
 
     async def retry_after(self, address: str) -> int:
         """Return the whole seconds until an address may try another key, or 0 if it may now."""
-        network = _normalize_address(address)
+        network = normalize_address(address)
         full = self._full_until.get(network)
         if full is not None:
             here = math.ceil(full - self._monotonic() - (FREE_FAILURES - 1) * REFILL_INTERVAL)
@@ -49,7 +49,7 @@ class AuthFailureLimiter:
 
     async def record_failure(self, address: str) -> None:
         """Count a failed authentication."""
-        network, now = _normalize_address(address), self._monotonic()
+        network, now = normalize_address(address), self._monotonic()
         self._full_until[network] = max(now, self._full_until.pop(network, now)) + REFILL_INTERVAL
         # Evict the oldest first, so forcing an eviction takes that many addresses.
         while len(self._full_until) > MAX_ADDRESSES:
@@ -58,7 +58,8 @@ class AuthFailureLimiter:
             await self._shared.record_failure(network)
 
 
-def _normalize_address(address: str) -> str:
+def normalize_address(address: str) -> str:
+    """Return the network whose failures count together."""
     try:
         return client_network(address)
     except ValueError:

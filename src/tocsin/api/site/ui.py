@@ -32,6 +32,7 @@ PAGES = (
     "reliability",
     "digests",
     "cluster",
+    "people",
     "keys",
     "secrets",
     "credentials",
@@ -48,6 +49,7 @@ NO_PAGES = ("api", "assets", "compat")
 
 FEATURES = (
     "session",
+    "people",
     "keys",
     "secrets",
     "credentials",
@@ -175,7 +177,8 @@ def _list_api_features(app: FastAPI) -> str:
     """List the optional resources that this API provides, for the web UI."""
     paths = {getattr(route, "path", "") for route in app.routes}
     names = [name for name in FEATURES if f"/api/v1/{name}" in paths]
-    return " ".join([*names, "sso"] if app.state.browser_sso else names)
+    ways_in = {"sso": app.state.browser_sso, "passwords": app.state.passwords}
+    return " ".join([*names, *(name for name, enabled in ways_in.items() if enabled)])
 
 
 @lru_cache(maxsize=256)

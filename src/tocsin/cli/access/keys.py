@@ -5,7 +5,8 @@ from typing import TYPE_CHECKING, Annotated, Any, TypeAlias
 
 import typer
 
-from tocsin.cli.common.failure import CommandFailed, ExitCode, validation_error
+from tocsin.cli.access.direct import write_directly
+from tocsin.cli.common.failure import CommandFailed, ExitCode
 from tocsin.cli.common.groups import create_command_group
 from tocsin.cli.common.parameters import (
     DEFAULT_SERVER,
@@ -26,7 +27,6 @@ from tocsin.cli.jobs.definition import without_none
 from tocsin.cli.remote.api import call_api, connect, resource_path
 from tocsin.cli.remote.completion import complete_namespaces
 from tocsin.domain.access.permissions import GRANTABLE_ACTIONS, Action, Role
-from tocsin.domain.errors import InvalidInput, TocsinError
 
 if TYPE_CHECKING:
     from tocsin.cli.remote.client import Client
@@ -188,20 +188,11 @@ def _least_privileged_role(actions: Sequence[str]) -> str:
 
 
 def _create_key_offline(database: str | None, fields: Any, *, name: str = "") -> dict[str, Any]:
-    from tocsin.cli.host.settings import effective_settings, invalid_settings_error
+    from tocsin.node.recovery import make_key
 
-    settings = effective_settings({} if database is None else {"database": database})
-
-    from tocsin.node.start import make_key
-
-    try:
-        return make_key(settings, fields, name=name)
-    except InvalidInput as error:
-        if any(problem.field == "database" for problem in error.problems):
-            raise invalid_settings_error(error) from None
-        raise validation_error("the key was refused", error) from None
-    except TocsinError as error:
-        raise CommandFailed(str(error)) from error
+    return write_directly(
+        database, "the key", lambda settings: make_key(settings, fields, name=name)
+    )
 
 
 def _find_key_path(client: "Client", ref: str) -> str:

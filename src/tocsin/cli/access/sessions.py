@@ -1,4 +1,4 @@
-"""The ``tocsin sessions`` commands, which list and end the sessions of single sign-on users."""
+"""The ``tocsin sessions`` commands, which list and end the sessions of people."""
 
 from typing import Annotated
 
@@ -10,7 +10,7 @@ from tocsin.cli.common.times import format_relative_time, now_ms
 from tocsin.cli.display.output import ListTable, print_json, print_json_lines, print_note
 from tocsin.cli.remote.api import connect
 
-app = create_command_group("List and end the sessions of single sign-on users.")
+app = create_command_group("List and end the sessions of people.")
 
 
 @app.command("list")
@@ -25,7 +25,7 @@ def list_sessions(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> N
     for one in sessions:
         times = (format_relative_time(one[name], now) for name in ("created_at", "expires_at"))
         table.add(one["user"], one["address"], *times)
-    table.print("nobody is signed in through single sign-on")
+    table.print("nobody is signed in with a password or through single sign-on")
 
 
 @app.command()

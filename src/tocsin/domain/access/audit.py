@@ -32,7 +32,7 @@ class AuditSubject(Value, frozen=True, kw_only=True):
 
     type: str
     """``job``, ``jobs`` (a batch), ``execution``, ``key``, ``session``, ``secret``, ``signing``,
-    ``audit`` (the log itself) or ``node``."""
+    ``person``, ``audit`` (the log itself) or ``node``."""
     id: str | None = None
     name: str = ""
 

@@ -68,6 +68,8 @@ class ApiKey:
     created_at: Millis
     created_by: str
     """The name of the actor that created the key."""
+    creator_id: str | None = None
+    """That actor's id, unless the key is from before 0.5.0."""
     origin: KeyOrigin = KeyOrigin.API
     rate_limit: str | None = None
     """The rate limit, such as ``100/minute`` or ``off``; ``None`` uses the server's default."""
@@ -126,7 +128,7 @@ class Session:
     expires_at: Millis
     address: str
     identity: str | None = None
-    """The user as JSON, if signed in by single sign-on. ``key_id`` then refers to no key."""
+    """The user as JSON, if a person signed in. ``key_id`` is then their account's id, if any."""
 
     @property
     def audit_id(self) -> str:

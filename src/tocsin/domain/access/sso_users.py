@@ -1,4 +1,4 @@
-"""Users of an OpenID provider."""
+"""Users: the callers that an OpenID provider or a password has authenticated."""
 
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -18,6 +18,9 @@ class Identity(msgspec.Struct, frozen=True, kw_only=True):
     name: str
     conditions: frozenset[str]
     """The conditions of the role rules that the user met when signing in."""
+    email: str = ""
+    """Lets an admin find the user. It grants nothing, and may belong to somebody else."""
+    email_verified: bool = False
 
     def encode(self) -> str:
         """Return the stored form."""
@@ -31,12 +34,19 @@ class Identity(msgspec.Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class User:
-    """A person or program that the OpenID provider has authenticated."""
+    """A person or program that has authenticated without an API key."""
 
     subject: str
     name: str
     roles: Mapping[str, Role]
     """The user's role in each namespace; never empty."""
+    person_id: str | None = None
+    """``None`` for the sender of a JWT."""
+
+    @property
+    def is_account(self) -> bool:
+        """Whether the user signed in with a password."""
+        return self.subject == self.person_id
 
     @property
     def actor(self) -> Actor:

@@ -19,3 +19,4 @@ class NodeHooks:
     """Receives a peer's events."""
     note_joined: Callable[[str, str], Awaitable[None]]
     make_key: Callable[[Any, str], Awaitable[Any]]
+    make_reset_link: Callable[[str], Awaitable[str]]

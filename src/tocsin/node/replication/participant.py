@@ -218,6 +218,8 @@ class ClusterParticipant:
                 return status.roster.leader.address
             case "joined":
                 await self._node_hooks.note_joined(*argument)
+            case "make_reset_link":
+                return await self._node_hooks.make_reset_link(argument)
             case "make_key":
                 return await self._node_hooks.make_key(*argument)
             case _:

@@ -12,13 +12,15 @@ import structlog
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
 from tocsin.domain.access.keys import ApiKey, Session, secret_hash
+from tocsin.domain.access.people import Person
 from tocsin.domain.access.permissions import ALL_NAMESPACES, Action
-from tocsin.domain.access.sso_users import User
-from tocsin.domain.errors import StoreError
+from tocsin.domain.access.sso_users import Identity, User
+from tocsin.domain.errors import Conflict, StoreError
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import MINUTE, Millis
+from tocsin.services.access.directory import DirectoryStore
 from tocsin.services.access.random_secrets import new_token
 from tocsin.services.common.scope import CallerScope
-from tocsin.store.port import AccessStore
 
 log = structlog.stdlib.get_logger("tocsin.services")
 
@@ -36,7 +38,7 @@ RECENT = 600.0
 LOOKUP_TIMEOUT = 2.0
 
 NO_KEY = "00000000-0000-0000-0000-000000000000"
-"""The key id in a user's session. Nodes without single sign-on find no key, and reject it."""
+"""The key id in a session of single sign-on. Nodes without it find no key, and reject it."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -54,16 +56,18 @@ class SignInService:
     def __init__(
         self,
         *,
-        store: AccessStore,
+        store: DirectoryStore,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
         lifetime: Millis,
+        accepts_passwords: bool = True,
         monotonic: Callable[[], float] = time.monotonic,
     ) -> None:
         self._store = store
         self._now = now
         self._new_id = new_id
-        self._lifetime = lifetime
+        self.lifetime = lifetime
+        self.accepts_passwords = accepts_passwords
         self._monotonic = monotonic
         self._keys: dict[str, tuple[float, ApiKey]] = {}
         self._sessions: dict[str, tuple[float, Session, ApiKey | None]] = {}
@@ -79,6 +83,15 @@ class SignInService:
         self._keys.clear()
         self._sessions.clear()
         self._recent.clear()
+
+    def require_passwords(self) -> None:
+        """Raise ``Conflict`` if accounts cannot sign in."""
+        if not self.accepts_passwords:
+            raise Conflict(
+                "passwords are off on this server; with single sign-on they need "
+                "TOCSIN_PASSWORDS=on",
+                code="passwords_off",
+            )
 
     def is_cached(self, secret: str) -> bool:
         """Whether an API key's secret is in the cache of recently authenticated keys."""
@@ -132,16 +145,19 @@ class SignInService:
             return None
         return _scope_for_key(key, "")
 
-    async def authenticate_session(self, token: str) -> tuple[ApiKey | None, Session] | None:
-        """Look up a session token; return the session and its API key, or ``None`` if invalid.
+    async def authenticate_session(self, token: str) -> tuple[ApiKey | User | None, Session] | None:
+        """Look up a session token; return its key or account and the session, unless it is invalid.
 
-        A session from single sign-on has no API key.
+        A session from single sign-on has neither. That of an account is never cached, so that a
+        change applies at once on every node.
         """
         hashed = secret_hash(token)
         cached = self._sessions.get(hashed)
         if cached is None or cached[0] < self._monotonic():
             generation = self._generation
             session = await self._store.find_session(hashed)
+            if session is not None and session.identity is not None and session.key_id != NO_KEY:
+                return await self._authenticate_account(session)
             key = None if session is None else await self._store.get_key(session.key_id)
             if session is None or (key is None and session.identity is None):
                 self._sessions.pop(hashed, None)
@@ -160,6 +176,14 @@ class SignInService:
             self._record_use(key, now)
         return key, session
 
+    async def _authenticate_account(self, session: Session) -> tuple[User, Session] | None:
+        if not self.accepts_passwords or session.expires_at <= self._now():
+            return None
+        account = await self._store.get_person(session.key_id)
+        if account is None or account.session_stamp != session.key_hash:
+            return None
+        return account.user, session
+
     async def create_key_session(self, secret: str, address: str) -> NewSession | None:
         """Start a browser session for an API key; return ``None`` if the key is invalid."""
         key = await self.authenticate_key(secret)
@@ -171,27 +195,41 @@ class SignInService:
             key_id=key.id,
             key_hash=secret_hash(secret),
             created_at=now,
-            expires_at=now + self._lifetime,
+            expires_at=now + self.lifetime,
             address=address,
         )
         entry = self._audit_entry("session.create", key, session, address)
         await self._store.add_session(session, audit=[entry])
         return NewSession(key=key, session=session, token=token)
 
-    async def create_sso_session(
-        self, user: User, *, identity: str, lifetime: Millis, address: str
+    async def create_account_session(self, account: Person, address: str) -> str:
+        """Start a session that lasts no longer than the account's password; return its token."""
+        return await self.create_user_session(
+            account.user, account.identity, self.lifetime, address, account=account
+        )
+
+    async def create_user_session(
+        self,
+        user: User,
+        identity: Identity,
+        lifetime: Millis,
+        address: str,
+        *,
+        account: Person | None = None,
     ) -> str:
-        """Start a session after single sign-on, and return its token."""
+        """Start a person's session, and return its token."""
         now, token = self._now(), new_token()
         session = Session(
             hash=secret_hash(token),
-            key_id=NO_KEY,
-            key_hash="",
+            key_id=account.id if account else NO_KEY,
+            key_hash=account.session_stamp if account else "",
             created_at=now,
             expires_at=now + lifetime,
             address=address,
-            identity=identity,
+            identity=identity.encode(),
         )
+        if await self._store.stored_format() >= FORMAT:
+            await self._store.record_sign_in(Person.from_sign_in(identity, now))
         entry = self._audit_entry("session.create", user, session, address)
         await self._store.add_session(session, audit=[entry])
         return token

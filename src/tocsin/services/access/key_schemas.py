@@ -49,7 +49,7 @@ class KeyIn(TypedDict, total=False):
             Field(
                 description="`viewer` reads; `operator` also triggers, pauses, resumes, retries, "
                 "cancels, pings and acknowledges; `editor` also defines; `admin` also manages keys "
-                "and reads the audit log."
+                "and people, and reads the audit log."
             ),
         ]
     ]

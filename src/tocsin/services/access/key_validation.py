@@ -3,6 +3,7 @@
 import unicodedata
 from collections.abc import Callable
 
+from tocsin.domain.access.audit import Actor
 from tocsin.domain.access.keys import ApiKey, secret_hash
 from tocsin.domain.access.permissions import Action, Grant, Role
 from tocsin.domain.errors import FieldProblem, InvalidInput
@@ -16,11 +17,11 @@ MAX_LIFE: Millis = 3_650 * DAY
 
 
 def build_key(
-    data: object, now: Millis, *, new_id: Callable[[], str], namespace: str, creator: str
+    data: object, now: Millis, *, new_id: Callable[[], str], namespace: str, creator: Actor
 ) -> tuple[ApiKey, str]:
     """Build an API key and its secret from a request; raises ``InvalidInput`` if it is invalid.
 
-    ``namespace`` is the default namespace; ``creator`` is the caller's name.
+    ``namespace`` is the default namespace.
     """
     fields = validate_input(KeyIn, data, KEY_READ_ONLY)
     problems: list[FieldProblem] = []
@@ -55,7 +56,8 @@ def build_key(
         hash=secret_hash(secret),
         grant=grant,
         created_at=now,
-        created_by=creator,
+        created_by=creator.name,
+        creator_id=creator.id,
         rate_limit=fields.get("rate_limit"),
         expires_at=expires_at,
     )

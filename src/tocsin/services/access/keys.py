@@ -94,7 +94,7 @@ class KeyService(AuditedService[_Store]):
             now,
             new_id=self._new_id,
             namespace=self._scope.namespace,
-            creator=self._scope.actor.name,
+            creator=self._scope.actor,
         )
         if not self._scope.grant.covers(key.grant):
             raise Forbidden("a key cannot grant more than it has: role, namespace, tags or actions")

@@ -2,7 +2,7 @@
 
 import hmac
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 from urllib.parse import urlsplit
 
@@ -11,6 +11,7 @@ import structlog
 from joserfc import jws, jwt
 from joserfc.errors import BadSignatureError, InvalidKeyIdError, JoseError
 
+from tocsin.domain.access.people import person_id
 from tocsin.domain.access.sso_role_rules import (
     Claims,
     RoleRule,
@@ -109,11 +110,8 @@ class SingleSignOn:
             if more.get("sub") == claims["sub"]:
                 claim_sets.append(more)
         identity = self._identify(claim_sets)
-        return await self.sessions.create_sso_session(
-            self._user(identity),
-            identity=identity.encode(),
-            lifetime=self.session_lifetime,
-            address=address,
+        return await self.sessions.create_user_session(
+            self._user(identity), identity, self.session_lifetime, address
         )
 
     async def user_from_jwt(self, token: str) -> User:
@@ -122,10 +120,9 @@ class SingleSignOn:
             raise InvalidToken("this server accepts JWTs only if TOCSIN_OIDC_AUDIENCE is set")
         return self._user(self._identify([await self._validate_jwt(token, self.token_issuers)]))
 
-    def user_from_session(self, stored: str) -> User | None:
+    def user_from_session(self, identity: Identity) -> User | None:
         """Return the user of a session, unless the settings no longer grant them a role."""
-        identity = Identity.decode(stored)
-        user = self._user(identity)
+        user = replace(self._user(identity), person_id=person_id(identity))
         return user if user.roles and identity.issuer == self.provider.issuer else None
 
     async def _validate_jwt(
@@ -185,7 +182,16 @@ class SingleSignOn:
             raise _no_role_error(name, claim_sets, rules)
         if _lacks_groups(claim_sets, rules):
             log.warning("oidc.groups_omitted", user=name, reason=_GROUPS_OMITTED)
-        return Identity(issuer=issuer, subject=subject, name=name, conditions=conditions)
+        addressed = [claims for claims in claim_sets if _is_printable_name(claims.get("email"))]
+        best = max(addressed, key=has_verified_email) if addressed else {}
+        return Identity(
+            issuer=issuer,
+            subject=subject,
+            name=name,
+            conditions=conditions,
+            email=str(best.get("email", "")),
+            email_verified=has_verified_email(best),
+        )
 
     def _user(self, identity: Identity) -> User:
         roles = roles_for(self._rules_for(identity.issuer), identity.conditions)

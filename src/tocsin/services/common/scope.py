@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from tocsin.domain.access.audit import SYSTEM, Actor, AuditEntry, AuditSubject
 from tocsin.domain.access.keys import ApiKey
 from tocsin.domain.access.permissions import DEFAULT_NAMESPACE, UNLIMITED, Action, Grant, Role
+from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Forbidden
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Json
@@ -30,6 +31,7 @@ class CallerScope(Value, frozen=True, kw_only=True):
     address: str | None = None
     key: ApiKey | None = None
     """The caller's key; ``None`` for a user, and without authentication."""
+    user: User | None = None
     note: str | None = None
     """Why the caller acts; it is added to the audit entries of their actions."""
 

@@ -57,6 +57,7 @@ REVISIONS = (
     "0033",
     "0034",
     "0035",
+    "0036",
 )
 """All revision ids, oldest first."""
 

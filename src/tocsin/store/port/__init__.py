@@ -61,6 +61,7 @@ from tocsin.store.port.nodes import Node, NodeReader, NodeStore, Rescuer
 from tocsin.store.port.operations import OperationStore
 from tocsin.store.port.outbox import OutboxStore
 from tocsin.store.port.page import Cursor, Page
+from tocsin.store.port.people import PeopleStore
 from tocsin.store.port.periods import PeriodStore
 from tocsin.store.port.pools import PoolStore
 from tocsin.store.port.reliability import ReliabilityStore
@@ -163,6 +164,7 @@ class Store(
     SecretStore,
     SearchStore,
     AccessStore,
+    PeopleStore,
     MaintenanceStore,
     ReliabilityStore,
     Protocol,

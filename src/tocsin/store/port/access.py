@@ -151,7 +151,7 @@ class AccessStore(AuditStore, KeyReader, Protocol):
         """Return the session with this token hash, even if it has expired."""
 
     async def list_user_sessions(self, now: Millis) -> Sequence[Session]:
-        """List the sessions of single sign-on that have not expired, oldest first."""
+        """List the sessions of people that have not expired, oldest first."""
 
     async def delete_session(self, hashed: str, *, audit: Sequence[AuditEntry] = ()) -> bool:
         """Delete a session; return whether it existed."""

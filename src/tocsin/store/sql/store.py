@@ -12,6 +12,7 @@ from tocsin.domain.errors import StoreError
 from tocsin.store.port import Store  # noqa: TID251
 from tocsin.store.port.dependencies import DependencyChanges
 from tocsin.store.port.jobs import UnfinishedBatch
+from tocsin.store.sql.access.people import SqlPeople
 from tocsin.store.sql.access.store import SqlAccess
 from tocsin.store.sql.alerts.outbox import SqlOutbox
 from tocsin.store.sql.alerts.store import SqlAlerts
@@ -72,6 +73,7 @@ class SqlStore(
     SqlSecrets,
     SqlSearch,
     SqlAccess,
+    SqlPeople,
     SqlMaintenance,
     SqlReliability,
     Store,

@@ -1,4 +1,4 @@
-"""The tables of API keys, sessions and the audit log."""
+"""The tables of API keys, people, sessions and the audit log."""
 
 from sqlalchemy import (
     BigInteger,
@@ -33,11 +33,44 @@ api_keys = Table(
     Column("revoked_at", BigInteger),
     Column("old_hash", Name),
     Column("old_until", BigInteger),
+    Column("creator_id", Text),
 )
 Index("api_keys_hash", api_keys.c.hash, unique=True)
 partial_index("api_keys_old_hash", api_keys.c.old_hash, where=ROTATED)
 # Ensures a single bootstrap key, even if several nodes start at once on an empty database.
 partial_index("api_keys_first", api_keys.c.origin, unique=True, where=FIRST)
+
+# Not named `people`, which an application in the same schema may have.
+people = Table(
+    "access_people",
+    metadata,
+    Column("id", Id, primary_key=True),
+    Column("identity", Text, nullable=False),
+    Column("account_email", Name),
+    Column("role", Text),
+    Column("namespaces", Text, nullable=False),
+    Column("password_hash", Text),
+    Column("link_hash", Name),
+    Column("link_expires_at", BigInteger),
+    Column("link_issuer_id", Text),
+    Column("invited_by", Text),
+    Column("created_at", BigInteger, nullable=False),
+    Column("signed_in_at", BigInteger),
+    Column("version", BigInteger, nullable=False),
+    sqlite_with_rowid=False,
+)
+Index("access_people_email", people.c.account_email, unique=True)
+Index("access_people_link", people.c.link_hash)
+
+sign_in_attempts = Table(
+    "sign_in_attempts",
+    metadata,
+    Column("counter", Name, primary_key=True),
+    Column("attempts", BigInteger, nullable=False),
+    Column("expires_at", BigInteger, nullable=False),
+    sqlite_with_rowid=False,
+)
+Index("sign_in_attempts_expires", sign_in_attempts.c.expires_at)
 
 sessions = Table(
     "sessions",

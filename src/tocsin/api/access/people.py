@@ -1,0 +1,178 @@
+"""Admin routes under ``/api/v1/people`` that invite, list, change and remove people."""
+
+from typing import Annotated, Literal, TypeAlias
+
+from fastapi import FastAPI, Path, Query, Request, Response
+from pydantic import Field
+from typing_extensions import TypedDict
+
+from tocsin.api.access.schemas import KeyOut, RoleOut, key_json
+from tocsin.api.auth.authenticator import scoped_to_caller
+from tocsin.api.auth.route_requirements import requires
+from tocsin.api.context import ApiContext
+from tocsin.api.http.body import read_json
+from tocsin.api.http.openapi import request_docs, response_docs
+from tocsin.api.http.responses import items_json, json_response
+from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.domain.access.permissions import Action
+from tocsin.domain.instant import Millis, format_instant, format_optional
+from tocsin.services.access.people import PersonView, link_url
+from tocsin.services.access.people_schemas import InvitationIn, RoleIn
+
+PREFIX = "/api/v1/people"
+
+PersonRef: TypeAlias = Annotated[
+    str, Path(description="Id, email address or name of a person.", min_length=1, max_length=255)
+]
+
+
+class PersonOut(TypedDict):
+    """An account, or somebody who has signed in through single sign-on."""
+
+    id: str
+    name: Annotated[str, Field(description="As in the audit log.")]
+    email: Annotated[str | None, Field(description="A provider may not have verified it.")]
+    sign_in: Literal["password", "sso"]
+    status: Annotated[
+        Literal["active", "invited", "expired"],
+        Field(description="`expired`: the invitation was not used in time."),
+    ]
+    roles: Annotated[
+        dict[str, RoleOut], Field(description="In the caller's namespaces; `*`: all others.")
+    ]
+    manageable: Annotated[bool, Field(description="Whether the caller has all of their rights.")]
+    invited_by: str | None
+    created_at: Instant
+    signed_in_at: Instant | None
+    link_expires_at: Instant | None
+
+
+class PersonWithLinkOut(PersonOut):
+    """An account with the link that sets its password, which is shown only once."""
+
+    link: str
+
+
+class PersonWithKeysOut(PersonOut):
+    """A person with the active keys that they created, directly or with such a key."""
+
+    keys: list[KeyOut]
+
+
+class RemovalOut(TypedDict):
+    """The result of removing a person."""
+
+    ended: Annotated[int, Field(description="The number of sessions.")]
+    revoked_keys: list[KeyOut]
+    keys: Annotated[list[KeyOut], Field(description="Their keys that stay valid.")]
+
+
+PersonPage = page_schema("PersonPage", PersonOut, "All people in the caller's namespaces.")
+
+
+def add_routes(app: FastAPI, context: ApiContext) -> None:
+    """Add the routes that manage people."""
+    scoped, max_body = scoped_to_caller(context.services.people), context.body_limits.body
+
+    def with_link(request: Request, view: PersonView, token: str) -> PersonWithLinkOut:
+        base = context.public_url or str(request.base_url).rstrip("/")
+        return {**_person_json(view, context.now()), "link": link_url(base, token)}
+
+    @app.post(
+        PREFIX,
+        status_code=201,
+        summary="Invite a person",
+        description="Returns a link that sets the password, once and within 7 days. No email is "
+        "sent. The role cannot exceed the caller's rights.",
+        responses=response_docs(201, PersonWithLinkOut, "The new account", 409, 507),
+        openapi_extra=request_docs(InvitationIn, {"email": "ops@example.com", "role": "operator"}),
+    )
+    @requires(Action.ADMIN, all_tags=True)
+    async def invite_person(request: Request) -> Response:
+        view, token = await scoped(request).invite(await read_json(request, max_body))
+        headers = {"Location": f"{PREFIX}/{view.person.id}"}
+        return json_response(with_link(request, view, token), 201, headers)
+
+    @app.get(
+        PREFIX, summary="List people", responses=response_docs(200, PersonPage, "People, by name")
+    )
+    @requires(Action.ADMIN, all_tags=True)
+    async def list_people(request: Request) -> Response:
+        views = await scoped(request).list()
+        return json_response(
+            items_json((_person_json(view, context.now()) for view in views), None)
+        )
+
+    @app.get(
+        f"{PREFIX}/{{ref}}",
+        summary="Get a person",
+        responses=response_docs(200, PersonWithKeysOut, "The person", 404, 409),
+    )
+    @requires(Action.ADMIN, all_tags=True)
+    async def get_person(ref: PersonRef, request: Request) -> Response:
+        (view, keys), now = await scoped(request).get(ref), context.now()
+        return json_response(
+            {**_person_json(view, now), "keys": [key_json(key, now) for key in keys]}
+        )
+
+    @app.patch(
+        f"{PREFIX}/{{ref}}",
+        summary="Change an account's role",
+        description="Applies to the account's next request, on every node. Keys are unchanged.",
+        responses=response_docs(200, PersonOut, "The account", 404, 409, 507),
+        openapi_extra=request_docs(RoleIn, {"role": "editor"}),
+    )
+    @requires(Action.ADMIN, all_tags=True)
+    async def set_person_role(ref: PersonRef, request: Request) -> Response:
+        view = await scoped(request).set_role(ref, await read_json(request, max_body))
+        return json_response(_person_json(view, context.now()))
+
+    @app.post(
+        f"{PREFIX}/{{ref}}/reset",
+        summary="Create a new link for an account",
+        description="Replaces any earlier link. The password stays valid until the link is used.",
+        responses=response_docs(200, PersonWithLinkOut, "The account", 404, 409, 507),
+    )
+    @requires(Action.ADMIN, all_tags=True)
+    async def reset_person(ref: PersonRef, request: Request) -> Response:
+        return json_response(with_link(request, *await scoped(request).reset(ref)))
+
+    @app.delete(
+        f"{PREFIX}/{{ref}}",
+        summary="Remove a person",
+        description="Ends their sessions. Disable a user of single sign-on at the provider first, "
+        "or they can sign in again.",
+        responses=response_docs(200, RemovalOut, "What has ended, and what has not", 404, 409, 507),
+    )
+    @requires(Action.ADMIN, all_tags=True)
+    async def remove_person(
+        ref: PersonRef,
+        request: Request,
+        revoke_keys: Annotated[
+            bool, Query(description="Also revoke their keys, except the last admin key.")
+        ] = False,
+    ) -> Response:
+        removal, now = await scoped(request).remove(ref, revoke_keys=revoke_keys), context.now()
+        rendered: RemovalOut = {
+            "ended": removal.sessions,
+            "revoked_keys": [key_json(key, now) for key in removal.revoked],
+            "keys": [key_json(key, now) for key in removal.kept],
+        }
+        return json_response(rendered)
+
+
+def _person_json(view: PersonView, now: Millis) -> PersonOut:
+    person = view.person
+    return {
+        "id": person.id,
+        "name": person.name,
+        "email": person.identity.email or None,
+        "sign_in": "password" if person.is_account else "sso",
+        "status": person.status(now),
+        "roles": {namespace: role.value for namespace, role in view.roles.items()},
+        "manageable": view.manageable,
+        "invited_by": person.invited_by,
+        "created_at": format_instant(person.created_at),
+        "signed_in_at": format_optional(person.signed_in_at),
+        "link_expires_at": format_optional(person.link.expires_at if person.link else None),
+    }

@@ -1,0 +1,131 @@
+"""People: accounts with a password, and those who have signed in through single sign-on.
+
+The two kinds are never joined, even if their addresses are equal.
+"""
+
+import uuid
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass, field
+from typing import Literal, Self
+
+from tocsin.domain.access.keys import ApiKey, secret_hash
+from tocsin.domain.access.permissions import Action, Grant, Role
+from tocsin.domain.access.sso_users import Identity, User
+from tocsin.domain.instant import Millis
+
+OWN_ISSUER = ""
+"""The issuer in the identity of an account, whose subject is the person's id."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class PasswordLink:
+    """An invitation or a reset: whoever has its token can set the password, once."""
+
+    hash: str
+    expires_at: Millis
+    issuer_id: str | None
+    """The key or person whose rights it rests on; ``None`` for the command line or a JWT."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class Person:
+    """Somebody who can sign in. Only an account has a role, namespaces, a password or a link."""
+
+    identity: Identity
+    created_at: Millis
+    invited_by: str | None = None
+    signed_in_at: Millis | None = None
+    role: Role | None = None
+    namespaces: tuple[str, ...] = ()
+    password_hash: str | None = field(default=None, repr=False)
+    link: PasswordLink | None = None
+    version: int = 1
+
+    @classmethod
+    def from_sign_in(cls, identity: Identity, at: Millis) -> Self:
+        """Describe somebody of whom only a sign-in is known."""
+        return cls(identity=identity, created_at=at, signed_in_at=at)
+
+    @property
+    def id(self) -> str:
+        """The person's id, which does not depend on a name or an address."""
+        return person_id(self.identity)
+
+    @property
+    def name(self) -> str:
+        """An account's address, or the name from the provider."""
+        return self.identity.name
+
+    @property
+    def is_account(self) -> bool:
+        """Whether the person signs in with a password."""
+        return self.identity.issuer == OWN_ISSUER
+
+    @property
+    def user(self) -> User:
+        """The caller of an account's requests."""
+        roles = dict.fromkeys(self.namespaces, self.role) if self.role else {}
+        return User(subject=self.id, name=self.name, roles=roles, person_id=self.id)
+
+    @property
+    def session_stamp(self) -> str:
+        """What an account's sessions store, so that they end when the password changes."""
+        return secret_hash(self.password_hash or "")
+
+    def status(self, now: Millis) -> Literal["active", "invited", "expired"]:
+        """Return whether the person can sign in, or else the state of their invitation."""
+        if not self.is_account or self.password_hash is not None:
+            return "active"
+        return "invited" if self.link and self.link.expires_at > now else "expired"
+
+
+def person_id(identity: Identity) -> str:
+    """Return the id of the person who has an identity."""
+    if identity.issuer == OWN_ISSUER:
+        return identity.subject
+    return str(uuid.uuid5(uuid.NAMESPACE_URL, f"{identity.issuer}#{identity.subject}"))
+
+
+def normalize_email(text: str) -> str:
+    """Return an address as accounts store it. Phones add capitals and spaces."""
+    return text.strip().lower()
+
+
+def grant_in(rights: Grant | User, namespace: str) -> Grant:
+    """Return the grant that decides what a key or user may do in a namespace."""
+    return rights.grant_for(namespace) if isinstance(rights, User) else rights
+
+
+def administers(rights: Grant | User, namespace: str) -> bool:
+    """Whether a key or user is an admin of a namespace."""
+    grant = grant_in(rights, namespace)
+    return grant.allows(Action.ADMIN) and grant.allows_namespace(namespace)
+
+
+def may_manage(rights: Grant | User, roles: Mapping[str, Role]) -> bool:
+    """Whether a key or user is an admin whose rights include all these roles."""
+    return all(
+        administers(rights, namespace)
+        and grant_in(rights, namespace).covers(Grant(role=role, namespace=namespace))
+        for namespace, role in roles.items()
+    )
+
+
+def keys_made_by(identities: Iterable[Identity], keys: Sequence[ApiKey]) -> list[ApiKey]:
+    """Return the keys that somebody created, and those created with these keys in turn."""
+    creators, names = set(), set()
+    for identity in identities:
+        creators.add(identity.subject)
+        if identity.issuer != OWN_ISSUER:
+            names.add(identity.name.casefold())
+    by_creator: dict[str | None, list[ApiKey]] = {}
+    for key in keys:
+        by_creator.setdefault(key.creator_id, []).append(key)
+    # Keys from before 0.5.0 have only the creator's name.
+    made = [key for key in by_creator.get(None, ()) if key.created_by.casefold() in names]
+    creators.update(key.id for key in made)
+    while creators:
+        further = by_creator.pop(creators.pop(), [])
+        made += further
+        creators.update(key.id for key in further)
+    return sorted(made, key=lambda key: (key.created_at, key.id))

@@ -1,0 +1,77 @@
+"""The list of everybody who can sign in, with their roles and open sessions."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from typing import Protocol, TypeAlias
+
+from tocsin.domain.access.keys import Session
+from tocsin.domain.access.people import OWN_ISSUER, Person, person_id
+from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.sso_users import Identity, User
+from tocsin.domain.instant import Millis
+from tocsin.store.port import AccessStore, NodeReader
+from tocsin.store.port.people import PeopleStore
+
+SsoUserLookup: TypeAlias = Callable[[Identity], User | None]
+"""Applies the role rules to a user of single sign-on; ``None`` if they grant no role."""
+
+
+class DirectoryStore(PeopleStore, AccessStore, NodeReader, Protocol):
+    """The store methods that sign people in and manage them."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class DirectoryEntry:
+    """A person, with their current roles and sessions."""
+
+    person: Person
+    roles: Mapping[str, Role]
+    sessions: list[Session] = field(default_factory=list)
+
+    @property
+    def identities(self) -> set[Identity]:
+        """The person as of the last sign-in, and as of each that is still valid."""
+        earlier = (Identity.decode(session.identity or "") for session in self.sessions)
+        return {self.person.identity, *earlier}
+
+    def is_known_as(self, ref: str) -> bool:
+        """Whether this is the person's id, subject, name or address, verified or not."""
+        return ref == self.person.id or any(
+            ref == identity.subject
+            or ref.casefold() in {identity.name.casefold(), identity.email.casefold()}
+            for identity in self.identities
+        )
+
+
+@dataclass(frozen=True, slots=True)
+class Directory:
+    """Reads people, whatever the caller may see."""
+
+    store: DirectoryStore
+    sso_user: SsoUserLookup | None = None
+
+    def user_of(self, person: Person) -> User | None:
+        """Return a person's current rights, if they have any."""
+        if person.is_account:
+            return person.user
+        return self.sso_user(person.identity) if self.sso_user else None
+
+    def entry_of(self, person: Person) -> DirectoryEntry:
+        """Describe a person, without sessions."""
+        user = self.user_of(person)
+        return DirectoryEntry(person=person, roles=user.roles if user else {})
+
+    async def list(self, now: Millis) -> list[DirectoryEntry]:
+        """List everybody by name."""
+        entries = {person.id: self.entry_of(person) for person in await self.store.list_people()}
+        for session in reversed(await self.store.list_user_sessions(now)):
+            identity = Identity.decode(session.identity or "")
+            owner = person_id(identity)
+            # A sign-in before format 6 has left only a session.
+            if owner not in entries and identity.issuer != OWN_ISSUER:
+                entries[owner] = self.entry_of(Person.from_sign_in(identity, session.created_at))
+            if owner in entries:
+                entries[owner].sessions.append(session)
+        return sorted(
+            entries.values(), key=lambda entry: (entry.person.name.casefold(), entry.person.id)
+        )

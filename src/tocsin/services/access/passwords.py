@@ -1,0 +1,151 @@
+"""Signing in with a password, and setting one."""
+
+import math
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.access.keys import KeyStatus, secret_hash
+from tocsin.domain.access.people import Person, may_manage, normalize_email
+from tocsin.domain.access.sso_users import User
+from tocsin.domain.errors import Conflict, InvalidInput, NotFound, RateLimitExceeded
+from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.services.access.authentication import SignInService
+from tocsin.services.access.directory import Directory
+from tocsin.services.access.password_hashing import PasswordHasher
+from tocsin.services.access.people_schemas import (
+    ChangePasswordIn,
+    PasswordLinkIn,
+    PasswordSignInIn,
+    SetPasswordIn,
+)
+from tocsin.services.common.upgrade_guard import require_format
+from tocsin.services.common.validation import validate_input
+
+WINDOW: Millis = 15 * MINUTE
+PER_ACCOUNT_AND_NETWORK = 10
+PER_NETWORK = 50
+PER_ACCOUNT = 50
+"""Wrong passwords within ``WINDOW``. It takes several networks to lock an account's owner out."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class ClientAddress:
+    """Where a request came from, and the network whose attempts count together."""
+
+    address: str
+    network: str
+
+
+class PasswordService:
+    """Checks and sets passwords. Each success returns the token of a new session."""
+
+    def __init__(
+        self,
+        *,
+        directory: Directory,
+        sessions: SignInService,
+        now: Callable[[], Millis],
+        new_id: Callable[[], str],
+    ) -> None:
+        self.sessions = sessions
+        self._directory = directory
+        self._store = directory.store
+        self._now = now
+        self._new_id = new_id
+        self._hasher = PasswordHasher()
+
+    async def sign_in(self, data: object, client: ClientAddress) -> str | None:
+        """Return ``None`` for a wrong address or password, after the same work for both."""
+        fields = validate_input(PasswordSignInIn, data)
+        self.sessions.require_passwords()
+        await require_format(self._store, "person", {})
+        account = await self._verify(normalize_email(fields["email"]), fields["password"], client)
+        return (
+            await self.sessions.create_account_session(account, client.address) if account else None
+        )
+
+    async def check_link(self, data: object) -> Person:
+        """Return the account of a link without using it up; raises ``NotFound``."""
+        return await self._find_by_link(validate_input(PasswordLinkIn, data)["token"])
+
+    async def use_link(self, data: object, client: ClientAddress) -> str:
+        """Set the password of a link's account; raises ``NotFound``."""
+        fields = validate_input(SetPasswordIn, data)
+        account = await self._find_by_link(fields["token"])
+        return await self._set_password(account, fields["password"], client)
+
+    async def change(self, user: User | None, data: object, client: ClientAddress) -> str:
+        """Replace the caller's password, if they know the current one."""
+        fields = validate_input(ChangePasswordIn, data)
+        own = await self._store.get_person(user.person_id) if user and user.person_id else None
+        if own is None or not own.is_account:
+            raise Conflict("you did not sign in with a password", code="no_password")
+        account = await self._verify(own.name, fields["current_password"], client)
+        if account is None:
+            raise InvalidInput.of("current_password", "is not your password")
+        return await self._set_password(account, fields["password"], client)
+
+    async def _verify(self, email: str, password: str, client: ClientAddress) -> Person | None:
+        # Hashed, because people type passwords into the wrong field.
+        limits = {
+            secret_hash(f"account {email}"): PER_ACCOUNT,
+            secret_hash(f"network {client.network}"): PER_NETWORK,
+            secret_hash(f"both {client.network} {email}"): PER_ACCOUNT_AND_NETWORK,
+        }
+        # Counted before the check, so that simultaneous guesses cannot exceed a limit.
+        now = self._now()
+        if (until := await self._store.take_attempt(limits, now=now, window=WINDOW)) is not None:
+            raise RateLimitExceeded(
+                f"too many wrong passwords; try again in {math.ceil((until - now) / MINUTE)} min, "
+                "or ask an admin for a reset link",
+                wait=math.ceil((until - now) / SECOND),
+            )
+        account = await self._store.find_account(email)
+        if not await self._hasher.verify(password, account.password_hash if account else None):
+            return None
+        await self._store.refund_attempt([*limits])
+        return account
+
+    async def _find_by_link(self, token: str) -> Person:
+        self.sessions.require_passwords()
+        account = await self._store.find_account_by_link(secret_hash(token))
+        if account is None or not await self._has_valid_link(account):
+            raise NotFound("this link was used or is no longer valid; ask an admin for a new one")
+        return account
+
+    async def _has_valid_link(self, account: Person) -> bool:
+        """The issuer has seen the link, so it works only while they could issue it again."""
+        link, roles, now = account.link, account.user.roles, self._now()
+        if link is None or link.expires_at <= now:
+            return False
+        if link.issuer_id is None:
+            return True
+        if key := await self._store.get_key(link.issuer_id):
+            return key.status(now) is KeyStatus.ACTIVE and may_manage(key.grant, roles)
+        for entry in await self._directory.list(now):
+            if entry.person.id == link.issuer_id and (
+                issuer := self._directory.user_of(entry.person)
+            ):
+                return may_manage(issuer, roles)
+        return False
+
+    async def _set_password(self, account: Person, password: str, client: ClientAddress) -> str:
+        if normalize_email(password) == account.name:
+            raise InvalidInput.of("password", "must not be your email address")
+        account = replace(account, password_hash=await self._hasher.hash(password), link=None)
+        audit = [
+            AuditEntry(
+                id=self._new_id(),
+                at=self._now(),
+                actor=account.user.actor,
+                action="person.set_password",
+                subject=AuditSubject(type="person", id=account.id, name=account.name),
+                namespace=namespace,
+                address=client.address,
+            )
+            for namespace in account.namespaces
+        ]
+        if not await self._store.replace_account(account, audit=audit):
+            raise Conflict("the account has just been changed; try again", code="contended")
+        return await self.sessions.create_account_session(account, client.address)

@@ -1,0 +1,56 @@
+"""The store contract for people, and for their attempts to sign in."""
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Protocol
+
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.access.people import Person
+from tocsin.domain.instant import Millis
+
+
+class PeopleStore(Protocol):
+    """Storage for people. A change needs an audit entry in each namespace of the account."""
+
+    async def list_people(self) -> Sequence[Person]:
+        """List everybody, in no particular order."""
+
+    async def get_person(self, person_id: str) -> Person | None:
+        """Return a person by id."""
+
+    async def find_account(self, email: str) -> Person | None:
+        """Return the account with this normalized address; never a user of single sign-on."""
+
+    async def find_account_by_link(self, hashed: str) -> Person | None:
+        """Return the account whose link has this hash, even if the link has expired."""
+
+    async def add_account(self, account: Person, *, audit: Sequence[AuditEntry]) -> bool:
+        """Store a new account, unless one has its address; return whether it was stored."""
+
+    async def replace_account(self, account: Person, *, audit: Sequence[AuditEntry]) -> bool:
+        """Replace an account that still has this version, and raise the version; return success.
+
+        Sessions that were opened with another password are deleted. ``signed_in_at`` is unchanged.
+        """
+
+    async def record_sign_in(self, person: Person) -> None:
+        """Store ``signed_in_at`` and the identity. A new user of single sign-on is added."""
+
+    async def delete_person(
+        self, person: Person, hashes: Collection[str], *, audit: Sequence[AuditEntry]
+    ) -> bool:
+        """Delete a person and the sessions with these hashes.
+
+        Returns ``False``, and changes nothing, for an account that no longer has this version.
+        """
+
+    async def take_attempt(
+        self, limits: Mapping[str, int], *, now: Millis, window: Millis
+    ) -> Millis | None:
+        """Count an attempt on each named counter, atomically across nodes.
+
+        If one is at its limit, count nothing and return when to try again. A counter is deleted
+        ``window`` after its first attempt.
+        """
+
+    async def refund_attempt(self, counters: Collection[str]) -> None:
+        """Take back an attempt that succeeded. A counter without attempts is deleted."""

@@ -1,0 +1,268 @@
+"""Who may invite, change, reset and remove whom."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.api.access.accounts import (
+    EMAIL,
+    OTHER_PHRASE,
+    PASSWORD,
+    PEOPLE,
+    PHRASE,
+    SESSION,
+    is_signed_in,
+    make_key,
+    site_on,
+)
+from tests.api.access.callers import log
+from tests.api.harness import JOB, JOBS, KEYS
+from tests.support import build
+from tocsin.domain.formats import FORMAT
+from tocsin.domain.instant import DAY
+from tocsin.services.access import people
+from tocsin.store.sql.nodes.formats import store_format
+
+PERSON = f"{PEOPLE}/{EMAIL}"
+END = "/api/v1/sessions:end"
+
+
+async def try_everything(site, client):
+    """Return the statuses of a role change, a reset and a removal."""
+    changed = await client.patch(PERSON, json={"role": "viewer", "namespaces": ["shop"]})
+    responses = changed, await site.reset(by=client), await client.delete(PERSON)
+    return [response.status_code for response in responses]
+
+
+async def test_only_an_admin_invites_or_changes_anybody(site):
+    editor = await site.join(EMAIL, "editor", "*")
+    assert (await site.invite("new@example.com", "viewer", by=editor)).status_code == 403
+    assert await try_everything(site, editor) == [403] * 3
+    assert (await editor.get(PEOPLE)).status_code == 403
+
+
+async def test_an_admin_grants_roles_only_where_they_are_an_admin(site):
+    admins = (
+        await site.join("lead@example.com", "admin", "shop"),
+        await site.single_sign_on("lead", "shop", "billing"),
+        await site.server.of(role="admin", namespace="shop"),
+    )
+    for admin in admins:
+        admin.headers["Tocsin-Namespace"] = "shop"
+        assert (await site.invite(EMAIL, "admin", by=admin)).json()["roles"] == {"shop": "admin"}
+        for beyond in (["*"], ["billing"], ["shop", "billing"]):
+            assert (
+                await site.invite("a@example.com", "viewer", *beyond, by=admin)
+            ).status_code == 403
+            for person in (PERSON, f"{PEOPLE}/lead@example.com"):
+                body = {"role": "viewer", "namespaces": beyond}
+                assert (await admin.patch(person, json=body)).status_code == 403
+        assert await try_everything(site, admin) == [200] * 3
+
+
+async def test_a_limited_key_cannot_escape_its_limits_through_an_account(site):
+    await site.invite(EMAIL, "viewer")
+    for limit in (
+        {"tags": ["a"]},
+        {"actions": ["admin"]},
+        {"expires_in": "1h"},
+        {"rate_limit": "9/hour"},
+    ):
+        key = await site.server.of(role="admin", namespace="*", **limit)
+        assert (await site.invite("a@example.com", "viewer", by=key)).status_code == 403, limit
+        assert (await site.reset(by=key)).status_code == 403, limit
+        assert (await key.patch(PERSON, json={"role": "admin"})).status_code == 403, limit
+
+
+async def test_an_admin_who_lacks_one_right_of_a_person_cannot_touch_them(site):
+    shop = await site.join("shop@example.com", "admin", "shop")
+    for namespaces, status in ((["*"], 404), (["billing"], 404), (["shop", "billing"], 403)):
+        await site.admin.delete(PERSON)
+        await site.invite(EMAIL, "viewer", *namespaces)
+        assert await try_everything(site, shop) == [status] * 3
+        assert len(await site.people(shop)) == (1 if status == 404 else 2)
+    seen = (await shop.get(PERSON)).json()
+    assert (seen["roles"], seen["manageable"]) == ({"shop": "viewer"}, False)
+    both = await site.join("both@example.com", "admin", "shop", "billing")
+    assert await try_everything(site, both) == [200] * 3
+
+
+async def test_a_link_dies_when_its_issuer_could_not_issue_it_again(site):
+    lead = f"{PEOPLE}/lead@example.com"
+    for change in (
+        lambda: site.admin.patch(PERSON, json={"role": "admin", "namespaces": ["*"]}),
+        lambda: site.admin.patch(lead, json={"role": "editor"}),
+        lambda: site.admin.delete(lead),
+    ):
+        link = await site.invite(by=await site.join("lead@example.com", "admin"))
+        (await change()).raise_for_status()
+        assert (await site.use(link)).status_code == 404
+        await site.admin.delete(lead)
+        await site.admin.delete(PERSON)
+    key = await site.server.make(role="admin")
+    link = await site.invite(by=site.server.client(key["key"]))
+    await site.admin.delete(f"{KEYS}/{key['id']}")
+    assert (await site.use(link)).status_code == 404
+
+    link = await site.reset(by=await site.single_sign_on("root", "root"))
+    await site.admin.patch(PERSON, json={"role": "editor"})
+    assert (await site.use(link)).status_code == 204
+
+
+async def test_a_link_without_an_issuer_dies_with_a_change_of_role(site):
+    await site.invite()
+    _, token = await site.api.context.services.people.reset(EMAIL)
+    for status in (200, 404):
+        await site.api.ask("POST", f"{PASSWORD}/link", json={"token": token}, status=status)
+        await site.admin.patch(PERSON, json={"role": "admin"})
+
+
+async def test_a_new_role_and_a_removal_apply_at_once_on_every_node(site, other_node):
+    here = await site.join(EMAIL, "viewer")
+    for role, status in (("editor", 201), ("operator", 403)):
+        await other_node.admin.patch(PERSON, json={"role": role})
+        assert (await here.post(JOBS, json=JOB)).status_code == status
+    link = await site.reset()
+    assert (await other_node.admin.delete(PERSON)).json()["ended"] == 1
+    assert not await is_signed_in(here)
+    assert (await site.sign_in()).status_code == 401
+    assert (await site.use(link)).status_code == 404
+    await site.join()
+    assert not await is_signed_in(here)
+
+
+async def test_an_invitation_never_takes_over_an_account(site):
+    browser = await site.join(EMAIL, "viewer", "billing")
+    for admin in (site.admin, await site.server.of(role="admin", namespace="shop")):
+        response = await site.invite(" OPS@Example.com", "admin", by=admin)
+        assert (response.status_code, response.json()["code"]) == (409, "person_exists")
+    assert (await browser.get(SESSION)).json()["user"]["roles"] == {"billing": "viewer"}
+    assert (await site.sign_in()).status_code == 204
+
+
+async def test_an_invitation_needs_a_plain_address_and_room(site, monkeypatch):
+    for email in ("ops", "a b@example.com", "\u043eps@example.com", "a/b@example.com", "a@b\0"):
+        assert (await site.invite(email)).json()["errors"][0]["field"] == "email"
+    monkeypatch.setattr(people, "MAX_ACCOUNTS", 1)
+    assert [(await site.invite(f"{name}@example.com")).status_code for name in "ab"] == [201, 507]
+
+
+async def test_people_from_single_sign_on_get_no_password_and_follow_the_rules(site, store):
+    browser = await site.single_sign_on("u1", "shop", email=EMAIL.upper(), email_verified=True)
+    changed = await site.admin.patch(PERSON, json={"role": "viewer"})
+    for response in (await site.invite(), await site.reset(), changed):
+        assert (response.status_code, response.json()["code"]) == (409, "single_sign_on")
+    body = {"current_password": PHRASE, "password": OTHER_PHRASE}
+    assert (await browser.post(f"{PASSWORD}/change", json=body)).json()["code"] == "no_password"
+
+    await site.invite("a@example.com")
+    async with site_on(store, "viewer@shop:groups=shop") as restarted:
+        restarted.api.clock.now += DAY  # The session has expired.
+        assert [(person["sign_in"], person["roles"]) for person in await restarted.people()] == [
+            ("password", {"default": "operator"}),
+            ("sso", {"shop": "viewer"}),
+        ]
+
+
+@pytest.mark.parametrize("claims", [{"email_verified": False}, {}], ids=["false", "absent"])
+async def test_an_unverified_address_never_joins_two_people(site, claims):
+    earlier = await site.single_sign_on("u1", "shop", email=EMAIL, **claims)
+    account = await site.join(EMAIL, "admin", "*")
+    later = await site.single_sign_on("u2", "billing", email=EMAIL, **claims)
+    await make_key(account, "of-the-account")
+    await make_key(earlier, "of-the-other")
+    assert (await later.get(SESSION)).json()["user"]["roles"] == {"billing": "viewer"}
+    assert (await site.admin.delete(PERSON)).json()["code"] == "ambiguous"
+    assert (await site.reset()).json()["sign_in"] == "password"
+
+    removal = (await site.admin.delete(f"{PEOPLE}/u1?revoke_keys=true")).json()
+    assert [key["name"] for key in removal["revoked_keys"]] == ["of-the-other"]
+    assert [await is_signed_in(browser) for browser in (earlier, account, later)] == [
+        False,
+        True,
+        True,
+    ]
+
+
+@pytest.mark.parametrize("route", ["people", "sessions"])
+async def test_a_leaver_is_found_by_an_unverified_address(site, route):
+    claims = {"email": EMAIL, "email_verified": False, "preferred_username": "leaver"}
+    browser = await site.single_sign_on("u1", "root", **claims)
+    await make_key(browser, "left-behind")
+    response = await (
+        site.admin.delete(PERSON)
+        if route == "people"
+        else site.admin.post(END, json={"user": EMAIL})
+    )
+    assert [key["name"] for key in response.json()["keys"]] == ["left-behind"]
+    assert "tocsin-warning" not in response.headers
+    assert not await is_signed_in(browser)
+
+
+async def test_an_unknown_person_is_an_error_and_ending_their_sessions_warns(site):
+    assert await try_everything(site, site.admin) == [404] * 3
+    response = await site.api.ask("POST", END, json={"user": EMAIL})
+    assert response.json() == {"ended": 0, "keys": []}
+    assert "nobody is known" in response.headers["tocsin-warning"]
+
+
+@pytest.mark.parametrize("revoke", [False, True])
+async def test_a_removal_offers_the_keys_that_the_person_made_even_indirectly(site, revoke):
+    direct = site.server.client(await make_key(await site.join(EMAIL, "admin"), "direct"))
+    indirect = site.server.client(await make_key(direct, "indirect"))
+    namesake = site.server.client(await make_key(site.admin, EMAIL))
+    unrelated = site.server.client(await make_key(namesake, "unrelated"))
+    assert [key["name"] for key in (await site.api.get(PERSON))["keys"]] == ["direct", "indirect"]
+    removal = (await site.admin.delete(PERSON, params={"revoke_keys": revoke})).json()
+    assert (len(removal["revoked_keys"]), len(removal["keys"])) == ((2, 0) if revoke else (0, 2))
+    assert [await is_signed_in(key) for key in (direct, indirect, unrelated)] == [
+        not revoke,
+        not revoke,
+        True,
+    ]
+
+
+async def test_a_removal_keeps_the_last_admin_key_and_says_so(site):
+    [first] = (await site.api.get(KEYS))["items"]
+    leaver, admin = (
+        await site.join(EMAIL, "admin", "*"),
+        await site.join("a@example.com", "admin", "*"),
+    )
+    await make_key(leaver, "last", namespace="*")
+    await admin.delete(f"{KEYS}/{first['id']}")
+    removal = (await admin.delete(f"{PERSON}?revoke_keys=true")).json()
+    assert [key["name"] for key in removal["keys"]] == ["last"]
+
+
+async def test_audit_entries_and_acknowledgements_name_the_person(site):
+    browser = await site.join()
+    await site.admin.put("/api/v1/monitors/backup", json={})
+    await site.admin.post("/api/v1/monitors/backup/reports", json={"status": "failed"})
+    incident = (await browser.post("/api/v1/incidents/1/acknowledge")).json()
+    assert incident["acknowledged_by"] == EMAIL
+    await try_everything(site, site.admin)
+    own = [entry["action"] for entry in await log(site.server, actor=EMAIL)]
+    assert sorted(own) == ["incident.acknowledge", "person.set_password", "session.create"]
+    entries = await log(site.server, subject=EMAIL, actor="first-admin")
+    assert [(entry["action"], entry["namespace"], entry["after"]) for entry in entries] == [
+        ("person.invite", "default", {"role": "operator"}),
+        ("person.update", "default", None),
+        ("person.update", "shop", {"role": "viewer"}),
+        ("person.reset", "shop", {"role": "viewer"}),
+        ("person.remove", "shop", None),
+    ]
+
+
+async def test_during_an_upgrade_nobody_is_stored_but_a_leaver_can_be_removed(site, store):
+    await store._db.write(lambda conn: store_format(conn, FORMAT - 1))
+    await store.register(replace(build.node("old"), load={"format": FORMAT - 1}))
+    browser = await site.single_sign_on("leaver", "root")
+    [first] = await store.list_keys()
+    old_key = replace(first, name="old", created_by="Leaver")
+    await store.replace_key(old_key, if_hash=first.hash)
+    assert (await site.invite()).json()["errors"][0]["code"] == "upgrade_in_progress"
+    await site.sign_in()
+    assert store.table("access_people") == store.table("sign_in_attempts") == {}
+    removal = (await site.admin.delete(f"{PEOPLE}/leaver")).json()
+    assert [key["name"] for key in removal["keys"]] == ["old"]
+    assert not await is_signed_in(browser)

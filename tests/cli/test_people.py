@@ -1,0 +1,46 @@
+"""``tocsin people``, from an invitation to a removal."""
+
+import io
+
+import httpx
+
+EMAIL = "ops@example.com"
+
+
+def use_link(browser, output):
+    body = {"token": output.strip().partition("#link=")[2], "password": "a long and unusual phrase"}
+    assert browser.post("/session/password/set", json=body).status_code == 204
+    session = browser.get("/session").json()
+    browser.headers["Tocsin-CSRF"] = session["csrf_token"]
+    return session["user"]["roles"]
+
+
+def test_a_person_is_invited_changed_reset_and_removed(shell, server, monkeypatch):
+    with httpx.Client(
+        base_url=f"http://127.0.0.1:{server.port}/api/v1", trust_env=False
+    ) as browser:
+        invited = shell.run(
+            "people", "invite", EMAIL, "--role=viewer", "--namespace=a", "--namespace=b"
+        )
+        assert use_link(browser, invited) == {"a": "viewer", "b": "viewer"}
+        shell.run("people", "update", EMAIL, "--role=admin")
+        assert "admin@a, admin@b" in shell.run("people", "list")
+        use_link(browser, shell.run("people", "reset", EMAIL))
+        use_link(
+            browser, shell.run("people", "recover", EMAIL, "--database", server.database_url())
+        )
+        browser.post("/keys", json={"name": "left-behind", "role": "viewer"})
+
+        terminal = io.StringIO("y\n")
+        terminal.isatty = lambda: True
+        monkeypatch.setattr("sys.stdin", terminal)
+        output = shell.run("people", "remove", EMAIL)
+        assert "Also revoke the keys that they made (left-behind)?" in output
+        assert "revoked their key left-behind" in output
+        assert browser.get("/session").status_code == 401
+
+
+def test_an_unknown_person_is_an_error_but_only_a_warning_for_sessions_end(shell, server):
+    assert "there is no person" in shell.run("people", "remove", "nobody", status=4)
+    shell.run("people", "recover", "nobody", "--database", server.database_url(), status=4)
+    assert "warning: POST /sessions:end: nobody is known" in shell.run("sessions", "end", "nobody")

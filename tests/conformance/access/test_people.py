@@ -1,0 +1,89 @@
+"""People and their attempts to sign in."""
+
+import asyncio
+import uuid
+from dataclasses import replace
+
+from tests.support.build import HOUR, NOW
+from tocsin.domain.access.keys import Session
+from tocsin.domain.access.people import OWN_ISSUER, PasswordLink, Person
+from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.sso_users import Identity
+
+EMAIL = "ops@example.com"
+
+
+def identity(issuer=OWN_ISSUER):
+    return Identity(
+        issuer=issuer, subject=str(uuid.uuid4()), name=EMAIL, email=EMAIL, conditions=frozenset()
+    )
+
+
+def account():
+    link = PasswordLink(hash="link", expires_at=NOW + HOUR, issuer_id="admin")
+    return Person(
+        identity=identity(), role=Role.EDITOR, namespaces=("a", "b"), link=link, created_at=NOW
+    )
+
+
+async def open_session(store, person, hashed):
+    await store.add_session(
+        Session(
+            hash=hashed,
+            key_id=person.id,
+            key_hash=person.session_stamp,
+            created_at=NOW,
+            expires_at=NOW + HOUR,
+            address="",
+        )
+    )
+
+
+async def test_an_address_has_one_account_beside_any_users_of_single_sign_on(store):
+    users = [Person.from_sign_in(identity("https://login.example.com"), NOW) for _ in range(2)]
+    for user in (*users, replace(users[0], signed_in_at=NOW + 1)):
+        await store.record_sign_in(user)
+    assert await store.find_account(EMAIL) is None
+    assert (await store.get_person(users[0].id)).signed_in_at == NOW + 1
+    rivals = [account() for _ in range(3)]
+    added = await asyncio.gather(*(store.add_account(rival, audit=()) for rival in rivals))
+    assert (
+        await store.find_account(EMAIL)
+        == rivals[added.index(True)]
+        == await store.find_account_by_link("link")
+    )
+    assert (sum(added), len(await store.list_people())) == (1, 3)
+    assert await store.get_person("no id") is await store.find_account("a\0") is None
+
+
+async def test_of_simultaneous_passwords_one_is_stored_and_ends_the_sessions(store):
+    await store.add_account(person := account(), audit=())
+    await open_session(store, person, "before")
+    changes = (replace(person, password_hash=text, link=None) for text in "abc")
+    assert (
+        sum(await asyncio.gather(*(store.replace_account(change, audit=()) for change in changes)))
+        == 1
+    )
+    assert await store.find_session("before") is await store.find_account_by_link("link") is None
+
+
+async def test_a_deletion_needs_the_current_version_and_is_final(store):
+    await store.add_account(person := account(), audit=())
+    await open_session(store, person, "open")
+    await store.replace_account(replace(person, role=Role.ADMIN), audit=())
+    assert not await store.delete_person(person, ["open"], audit=())
+    assert await store.find_session("open")
+    assert await store.delete_person(await store.get_person(person.id), ["open"], audit=())
+    await store.record_sign_in(person)
+    assert (await store.list_people(), await store.find_session("open")) == ([], None)
+
+
+async def test_simultaneous_attempts_never_exceed_a_limit(store):
+    def take(limits, now=NOW):
+        return store.take_attempt(limits, now=now, window=HOUR)
+
+    results = await asyncio.gather(*(take({"a": 3, "b": 4}) for _ in range(8)))
+    assert (results.count(None), results.count(NOW + HOUR)) == (3, 5)
+    await store.refund_attempt(["a"])
+    assert [await take({"a": 3, "b": 4}) for _ in range(2)] == [None, NOW + HOUR]
+    assert await take({"a": 1}, NOW + HOUR) is None

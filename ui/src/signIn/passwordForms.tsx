@@ -1,0 +1,155 @@
+import { Button, PasswordInput, Stack, TextInput } from "@mantine/core";
+import { useMutation, useQuery } from "@tanstack/react-query";
+import type { ReactNode } from "react";
+import { fetchJson } from "../api/client";
+import { ApiError, messageOf } from "../api/problem";
+import type { PasswordLinkOut } from "../api/schema";
+import { features } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
+import { SIGN_IN_PATH } from "../lib/base";
+import { errorsAt } from "../lib/fields";
+import { capitalize } from "../lib/text";
+
+const PATH = "/api/v1/session/password";
+const MIN_LENGTH = 12;
+
+/** Phones zoom into smaller inputs. */
+const SIZE = "md";
+
+type Values = Record<string, FormDataEntryValue>;
+
+/** The inputs are read on submit, because password managers may fill them without an event. */
+function PasswordForm({
+  label,
+  submit,
+  children,
+}: {
+  label: string;
+  submit: (values: Values) => Promise<unknown>;
+  children: (errorAt: (field: string) => ReactNode) => ReactNode;
+}) {
+  const { mutate, error, isPending } = useMutation({ mutationFn: submit, gcTime: 0 });
+  const errors =
+    error instanceof ApiError
+      ? error.fields.filter(({ field }) => /email|password/.test(field))
+      : [];
+  return (
+    <form
+      method="post"
+      onSubmit={(event) => {
+        event.preventDefault();
+        mutate(Object.fromEntries(new FormData(event.currentTarget)));
+      }}
+    >
+      <Stack gap={12}>
+        {children((field) => errorsAt(errors, field))}
+        {error && errors.length === 0 && <ErrorNote error={capitalize(messageOf(error))} />}
+        <Button type="submit" size="sm" loading={isPending}>
+          {label}
+        </Button>
+      </Stack>
+    </form>
+  );
+}
+
+const REQUIRED = { size: SIZE, required: true, withAsterisk: false } as const;
+const EMAIL = {
+  ...REQUIRED,
+  label: "Email",
+  name: "email",
+  type: "email",
+  autoComplete: "username",
+};
+const NEW_PASSWORD = {
+  ...REQUIRED,
+  label: "New password",
+  description: `At least ${MIN_LENGTH} characters.`,
+  name: "password",
+  autoComplete: "new-password",
+  minLength: MIN_LENGTH,
+};
+
+export function PasswordSignIn({ onSignedIn }: { onSignedIn: () => unknown }) {
+  return (
+    <PasswordForm
+      label="Sign in"
+      submit={(values) => fetchJson("POST", PATH, values).then(onSignedIn)}
+    >
+      {(errorAt) => (
+        <>
+          <TextInput {...EMAIL} autoFocus={!features.has("sso")} error={errorAt("email")} />
+          <PasswordInput
+            {...REQUIRED}
+            label="Password"
+            description="If you have forgotten it, ask an admin for a link."
+            name="password"
+            autoComplete="current-password"
+            error={errorAt("password")}
+          />
+        </>
+      )}
+    </PasswordForm>
+  );
+}
+
+/** The page of an invitation or a reset. Opening it does not use the link up. */
+export function SetPassword({ token, onSignedIn }: { token: string; onSignedIn: () => unknown }) {
+  const link = useQuery({
+    queryKey: ["password-link", token],
+    queryFn: () => fetchJson<PasswordLinkOut>("POST", `${PATH}/link`, { token }),
+    staleTime: Number.POSITIVE_INFINITY,
+    retry: false,
+  });
+  if (link.error) {
+    return (
+      <Stack gap={12}>
+        <ErrorNote error={capitalize(messageOf(link.error))} />
+        <Button component="a" href={SIGN_IN_PATH} variant="default" size="sm">
+          Go to sign-in
+        </Button>
+      </Stack>
+    );
+  }
+  if (!link.data) return <span aria-busy="true">Checking the link…</span>;
+  return (
+    <PasswordForm
+      label="Set password and sign in"
+      submit={({ password }) =>
+        fetchJson("POST", `${PATH}/set`, { token, password }).then(onSignedIn)
+      }
+    >
+      {(errorAt) => (
+        <>
+          <TextInput {...EMAIL} value={link.data.email} readOnly />
+          <PasswordInput {...NEW_PASSWORD} autoFocus error={errorAt("password")} />
+        </>
+      )}
+    </PasswordForm>
+  );
+}
+
+export function ChangePassword({ email, onChanged }: { email: string; onChanged: () => unknown }) {
+  return (
+    <PasswordForm
+      label="Change password"
+      submit={({ current_password, password }) =>
+        fetchJson("POST", `${PATH}/change`, { current_password, password }).then(onChanged)
+      }
+    >
+      {(errorAt) => (
+        <>
+          <TextInput {...EMAIL} value={email} readOnly />
+          <PasswordInput
+            {...REQUIRED}
+            label="Current password"
+            name="current_password"
+            autoComplete="current-password"
+            data-autofocus
+            error={errorAt("current_password")}
+          />
+          <PasswordInput {...NEW_PASSWORD} error={errorAt("password")} />
+        </>
+      )}
+    </PasswordForm>
+  );
+}
