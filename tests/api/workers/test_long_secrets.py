@@ -1,4 +1,4 @@
-"""Long secrets are masked outside the event loop and any transaction."""
+"""Long secrets are masked with bounded memory and work."""
 
 import threading
 
@@ -26,7 +26,7 @@ def threads(monkeypatch):
     return names
 
 
-async def test_the_output_and_the_result_of_a_command(lab, threads):
+async def test_the_output_and_the_result_of_a_command(lab):
     await lab.api.ask("PUT", f"{API}/secrets/KEY", status=201, json={"value": SECRET})
     runner = await lab.runner("db-1", free_form=True)
     await lab.job({"env": {"KEY": "{{ secret.KEY }}"}}, retry={"max_attempts": 1})
@@ -37,7 +37,6 @@ async def test_the_output_and_the_result_of_a_command(lab, threads):
     await runner.output(run, 5_000, data[5_000:])
     await runner.send(run, "result", exit_code=0)
     assert await lab.output(execution) == "before [secret] after [secret]"
-    assert set(threads) == {"asyncio"}
 
 
 def test_the_cache_of_forms_is_bounded(monkeypatch):

@@ -1,5 +1,7 @@
 """Claims read few large definitions at once, and nothing else about a fire decodes their bodies."""
 
+import json
+
 import pytest
 from msgspec.structs import replace
 
@@ -7,6 +9,7 @@ from tests.conformance.pools.waiters import add_due, started
 from tests.support.build import HOUR, NOW, SECOND, at, every, fail, job, triggered
 from tests.support.drive import claim, join, record, trigger
 from tests.support.pools import put_pool
+from tocsin.delivery.request import CompiledTarget
 from tocsin.domain.jobs.model import Misfire, Overlap
 from tocsin.domain.targets.http import EncodedBody, HttpTarget
 from tocsin.engine.buffer import ClaimBuffer
@@ -56,6 +59,14 @@ async def test_large_jobs_are_claimed_in_turn_and_small_ones_at_once(store, deco
         assert claimed.claims[0].job.spec.target == jobs[0].spec.target
         assert len(decoded) == 1
         assert claimed.more == (names != ["large-2"])
+
+
+async def test_a_large_body_is_rendered_with_its_placeholders_and_secrets(store):
+    await add_due(store, large("large", body=[*BODY[:300], "é {{ attempt }} {{ secret.KEY }}"]))
+    target = (await claim(store)).claims[0].job.spec.target
+    assert list(target.secret_refs()) == [("target.body", "KEY")]
+    sent = CompiledTarget(target).body({"attempt": "1", "secret.KEY": "k"})
+    assert json.loads(sent) == [*BODY[:300], "é 1 k"]
 
 
 async def test_a_scope_resumes_at_the_large_job_that_was_left(store):

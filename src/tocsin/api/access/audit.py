@@ -17,7 +17,7 @@ from tocsin.api.http.csv_cells import escape_csv_cell
 from tocsin.api.http.openapi import NDJSON, response_docs
 from tocsin.api.http.paging import id_cursor, read_id_cursor
 from tocsin.api.http.parameters import AuditParameters, read_instant
-from tocsin.api.http.responses import large_page_response
+from tocsin.api.http.responses import items_json, json_response
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import format_instant
@@ -93,4 +93,4 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         if CSV in request.headers.get("accept", ""):
             return StreamingResponse(csv_lines(query), media_type=CSV)
         entries, last = await context.services.audit.page(query)
-        return await large_page_response(map(audit_json, entries), id_cursor(last, "audit"))
+        return json_response(items_json(map(audit_json, entries), id_cursor(last, "audit")))

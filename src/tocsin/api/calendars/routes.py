@@ -28,7 +28,7 @@ from tocsin.domain.calendars.model import (
 )
 from tocsin.domain.calendars.warnings import find_new_warnings
 from tocsin.domain.instant import format_instant
-from tocsin.pacing import run_aside
+from tocsin.pacing import cooperatively
 from tocsin.services.calendars.schemas import CalendarIn
 from tocsin.services.calendars.service import CalendarChange
 from tocsin.services.common.scope import CallerScope
@@ -130,7 +130,7 @@ def _calendar_json(document: Document) -> dict[str, Any]:
 
 
 async def _render(documents: Sequence[Document]) -> list[dict[str, Any]]:
-    return [await run_aside(one.namespace, partial(_calendar_json, one)) for one in documents]
+    return [_calendar_json(document) async for document in cooperatively(documents)]
 
 
 def add_routes(app: FastAPI, context: ApiContext) -> None:

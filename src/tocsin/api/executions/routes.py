@@ -25,7 +25,7 @@ from tocsin.api.http.parameters import (
     read_instant,
     read_window,
 )
-from tocsin.api.http.responses import json_response, large_page_response, replay_headers
+from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import warn
 from tocsin.api.jobs.examples import TRIGGER
 from tocsin.api.jobs.hidden_parents import concealed_response
@@ -87,7 +87,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             execution_json(run, described.get(run.id)) async for run in cooperatively(page.items)
         ]
         hidden = context.services.hidden_parents.with_scope(get_caller_scope(request))
-        return await large_page_response(await hidden.conceal(items), next_cursor)
+        return json_response(items_json(await hidden.conceal(items), next_cursor))
 
     @app.post(
         f"{_JOB}/trigger",

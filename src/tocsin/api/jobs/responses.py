@@ -9,7 +9,7 @@ from starlette.responses import Response
 from tocsin.api.auth.authenticator import get_caller_scope
 from tocsin.api.context import ApiContext
 from tocsin.api.http.conditional_requests import etag
-from tocsin.api.http.responses import JSON, join_parts, replay_headers
+from tocsin.api.http.responses import JSON, replay_headers
 from tocsin.api.jobs.hidden_parents import concealed_response
 from tocsin.api.jobs.render import job_json
 from tocsin.pacing import cooperatively
@@ -53,4 +53,4 @@ async def batch_response(
             jobs = await hidden.conceal(list(map(job_json, views)))
         parts += (b"," * (start > 0), orjson.dumps(jobs)[1:-1])
     parts.append(b"]}")
-    return Response(await join_parts(parts), status, replay_headers(again is not None), JSON)
+    return Response(b"".join(parts), status, replay_headers(again is not None), JSON)

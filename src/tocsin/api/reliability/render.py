@@ -5,8 +5,6 @@ import io
 from collections.abc import Iterator
 from functools import lru_cache
 
-import orjson
-
 from tocsin.api.http.csv_cells import escape_csv_cell
 from tocsin.domain.reliability.codec import (
     COMPARED,
@@ -36,10 +34,7 @@ def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
             {"date": format_day(day), "figures": stats_by_name(one) if one.has_data else None}
             for day, one in report.days.items()
         ],
-        "rows": [
-            orjson.Fragment(orjson.dumps(row_json(row, period)))  # All at once would stop the node.
-            for row in report.rows[:limit]
-        ],
+        "rows": [row_json(row, period) for row in report.rows[:limit]],
         "row_count": len(report.rows),
         "worst": [row_json(row, period) for row in report.worst],
         "slower": [row_json(row, period) for row in report.slower],

@@ -10,6 +10,9 @@ from tocsin.domain.value import Value
 SLOW_SEARCH = 5_000_000
 """Bytes times forms of keywords: up to 20 ms."""
 
+_STEP = 65_536
+"""The bytes that are searched at once. No other thread runs meanwhile."""
+
 
 @lru_cache(maxsize=4_096)
 def encode_keyword(keyword: str) -> tuple[bytes, ...]:
@@ -27,9 +30,17 @@ def is_slow_search(keywords: Iterable[str], size: int) -> bool:
     return sum(len(encode_keyword(keyword)) for keyword in keywords) * size > SLOW_SEARCH
 
 
+def contains(data: bytes, form: bytes) -> bool:
+    """Whether a text has a form of a keyword."""
+    starts = range(0, len(data), _STEP)
+    return any(data.find(form, start, start + _STEP + len(form)) >= 0 for start in starts)
+
+
 def find_keyword(keywords: Sequence[str], data: bytes) -> str | None:
     """Return the first of the keywords that UTF-8 text contains."""
-    return next((key for key in keywords for form in encode_keyword(key) if form in data), None)
+    return next(
+        (key for key in keywords for form in encode_keyword(key) if contains(data, form)), None
+    )
 
 
 def describe_mismatch(searched: str, failure_keyword: str | None) -> str:

@@ -10,6 +10,7 @@ from msgspec import convert, json, to_builtins
 from msgspec.structs import asdict, replace
 from typing_extensions import override
 
+from tocsin.domain.calls.placeholders import SECRET
 from tocsin.domain.credentials.model import CAPABILITY, CredentialUse
 from tocsin.domain.deferred.settings import DEFERRED_CAPABILITY, Deferral
 from tocsin.domain.duration import format_duration, parse_duration
@@ -206,7 +207,8 @@ class HttpTarget(Target, frozen=True, kw_only=True):
         yield from find_secret_refs("target.url", self.url)
         for name, value in self.headers:
             yield from find_secret_refs(f"target.headers.{name}", value)
-        if field := BODY_FIELDS.get(self.body_kind):
+        may_have_any = not isinstance(self.body, EncodedBody) or SECRET in self.body.text
+        if may_have_any and (field := BODY_FIELDS.get(self.body_kind)):
             yield from find_secret_refs(f"target.{field}", self.decode_body())
         if self.auth is not None:
             for name, value in asdict(self.auth).items():

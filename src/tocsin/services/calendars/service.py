@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 from copy import copy
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Protocol, Self, TypeVar
+from typing import Any, Protocol, Self
 
 from typing_extensions import override
 
@@ -26,7 +26,6 @@ from tocsin.domain.rehearsal.calendars import rehearse_calendar
 from tocsin.domain.resources.kinds import JOB
 from tocsin.domain.resources.references import Reference
 from tocsin.domain.secrets.redaction import mask_sensitive
-from tocsin.pacing import run_aside
 from tocsin.services.calendars.definitions import read_calendar_and_import
 from tocsin.services.calendars.schemas import READ_ONLY
 from tocsin.services.common.documents import ConfigurationStore, DocumentContent, DocumentService
@@ -37,8 +36,6 @@ from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChang
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.workers.pool import Offload
 from tocsin.store.port.documents import Document, DocumentKind
-
-T = TypeVar("T")
 
 _SLOW_FIELDS = ("country", "market", "import_text")
 
@@ -85,19 +82,15 @@ class CalendarService(DocumentService[_Store]):
         return service
 
     @override
-    async def run_stage(self, stage: Callable[[], T]) -> T:
-        return await run_aside(self._scope.namespace, stage)
-
-    @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
         calendar, _ = await self._read(name, data, before)
-        return DocumentContent(data=await self.run_stage(partial(calendar_to_json, calendar)))
+        return DocumentContent(data=calendar_to_json(calendar))
 
     @override
     async def _review_users(self, before: Document, after: Document) -> Sequence[AuditEntry]:
         if before.data["open_days"] == after.data["open_days"]:
             return []
-        days = (await self.run_stage(partial(_decode, after))).open_days
+        days = calendar_from_json(after.data).open_days
         return await IndirectChanges.of(self).review_days(after.name, days, self._limits)
 
     @override
@@ -162,7 +155,7 @@ class CalendarService(DocumentService[_Store]):
     async def _read(
         self, name: str, data: object, before: Document | None
     ) -> tuple[Calendar, ImportedDates]:
-        old = None if before is None else await self.run_stage(partial(_decode, before))
+        old = None if before is None else calendar_from_json(before.data)
         previous = old if self._keeps_holidays else None
         read = partial(read_calendar_and_import, data, now=self._now(), previous=previous)
         if any(map(require_object(data).get, _SLOW_FIELDS)):
@@ -170,7 +163,7 @@ class CalendarService(DocumentService[_Store]):
                 require_depth(value, MAX_DEPTH, field[:100])
             calendar, imported = await self._offload(self._scope, read)
         else:
-            calendar, imported = await self.run_stage(read)
+            calendar, imported = read()
         weekend = calendar.open_days.weekend
         if self._checks_users and old is not None and not weekend <= old.open_days.weekend:
             for user in await self._store.find_users(self._scope.namespace, self.kind, name):
@@ -195,10 +188,3 @@ class CalendarService(DocumentService[_Store]):
         if holidays := calendar.holidays:
             fields |= {"known_until": format_day(holidays.until), "library": holidays.library}
         return fields
-
-
-def _decode(document: Document) -> Calendar:
-    """Decode a calendar, and compute its open days."""
-    calendar = calendar_from_json(document.data)
-    _ = calendar.open_days
-    return calendar

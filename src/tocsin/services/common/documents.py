@@ -1,7 +1,7 @@
 """The base service for named configuration: channels, rules, pools, credentials and the like."""
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Annotated, Any, Final, Protocol
 
@@ -21,8 +21,6 @@ from tocsin.services.common.validation import require_name, require_object
 from tocsin.services.jobs.schemas import NAME_PATTERN
 from tocsin.store.port import AuditStore, DocumentStore, NodeReader
 from tocsin.store.port.documents import Document, DocumentKind
-
-T = TypeVar("T")
 
 MAX_DOCUMENTS = 1_000
 """Maximum number of documents per kind and namespace."""
@@ -227,17 +225,11 @@ class DocumentService(AuditedService[StoreT_co], ABC):
         """Whether an update can break the resources that refer to a document."""
         return False
 
-    async def run_stage(self, stage: Callable[[], T]) -> T:
-        """Run a computation on documents. A kind whose documents can be large does so elsewhere."""
-        return stage()
-
     async def _audit_entry(
         self, action: str, before: Document | None, after: Document | None
     ) -> AuditEntry:
         one = after or before
         assert one is not None  # noqa: S101  # there is at least one side
-        old, new = await self.run_stage(
-            lambda: [self.audit_fields(side) if side else None for side in (before, after)]
-        )
+        old, new = (self.audit_fields(side) if side else None for side in (before, after))
         subject = AuditSubject(type=str(self.kind), name=one.name)
         return self._new_audit_entry(f"{self.kind}.{action}", subject, old, new)

@@ -2,7 +2,6 @@
 
 import hmac
 from collections.abc import Callable
-from functools import partial
 
 from tocsin.cluster.bus import Bus, ExecutionsChanged
 from tocsin.domain.deferred import attempts as deferred
@@ -12,7 +11,6 @@ from tocsin.domain.errors import NotFound, StoreUnavailable
 from tocsin.domain.executions.output_keywords import apply_keywords, search_output
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SecretUnavailable
-from tocsin.pacing import run_aside
 from tocsin.services.executions.masking import ReportMasker, decrypt_tokens, report_cipher
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher
@@ -58,35 +56,18 @@ class DeferredService:
             run = search_output(deferred.heartbeat(run, now), data, offset)
             return masker.append(run, data, offset)
 
-        return await self.update_output(found, decide, masker, len(data))
+        return await self.update(found.execution.id, found.attempt.number, decide)
 
     async def finish(self, token: str, result: WorkerResult) -> DeferredRun:
         """Store the result of a deferred attempt. Any later result is ignored."""
         found, secret = await self._authorize(token)
         masker = await self.build_masker(found, secret)
         masked = await masker.mask_result(result, found.attempt.namespace)
-        return await self.update_output(
-            found,
+        return await self.update(
+            found.execution.id,
+            found.attempt.number,
             lambda run, now: deferred.finish(masker.flush(run), apply_keywords(run, masked), now),
-            masker,
         )
-
-    async def update_output(
-        self,
-        run: DeferredRun,
-        decide: Callable[[DeferredRun, Millis], DeferredRun],
-        masker: ReportMasker,
-        size: int = 0,
-    ) -> DeferredRun:
-        """Like ``update``, for a decision that searches withheld output and ``size`` new bytes.
-
-        A slow one is first tried in a thread. Its searches keep their results, so that they do not
-        hold up the transaction.
-        """
-        attempt = run.attempt
-        if masker.is_slow(size):
-            await run_aside(attempt.namespace, partial(decide, run, self._now()))
-        return await self.update(attempt.execution_id, attempt.number, decide)
 
     async def update(
         self, execution_id: str, number: int, decide: Callable[[DeferredRun, Millis], DeferredRun]

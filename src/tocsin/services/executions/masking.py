@@ -5,7 +5,7 @@ import hashlib
 import json
 from collections.abc import Collection, Sequence
 from contextlib import suppress
-from functools import cache, partial
+from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
@@ -51,15 +51,9 @@ class ReportMasker:
 
     def __init__(self, secrets: Sequence[str], token: str | None, cipher: Cipher | None) -> None:
         self._mask = Mask(secrets if token is None else [*secrets, token])
-        # Results are kept, so that a thread can compute them ahead of the transaction.
-        self._mask_output = cache(self._mask)
         # The random token holds nothing back, or output would appear at random times.
-        self._count_withheld = cache(Mask(secrets).partial_secret_length)
+        self._count_withheld = Mask(secrets).partial_secret_length
         self._cipher = cipher
-
-    def is_slow(self, size: int) -> bool:
-        """Whether masking so many bytes needs a thread."""
-        return self._mask.is_slow(size)
 
     def append(self, run: DeferredRun, data: bytes, offset: int | None) -> DeferredRun:
         """Mask a chunk and append it to a run's output, skipping bytes received before."""
@@ -72,7 +66,7 @@ class ReportMasker:
         if skipped:
             run = self.flush(run)
         decoder = codecs.getincrementaldecoder("utf-8")("replace")
-        text = self._mask_output(decoder.decode(self._decrypt_held_output(run) + data))
+        text = self._mask(decoder.decode(self._decrypt_held_output(run) + data))
         ready = len(text) - self._count_withheld(text)
         run = update_attempt(
             run,
@@ -87,7 +81,7 @@ class ReportMasker:
 
     def append_lines(self, run: DeferredRun, lines: bytes, share: OutputShare) -> DeferredRun:
         """Mask whole lines of one of several runners, and append them to a run's output."""
-        text = self._mask_output(lines.decode(errors="replace"))
+        text = self._mask(lines.decode(errors="replace"))
         new = (NewOutput(text=text, share=share),) if text else ()
         return replace(run, output=(*run.output, *new))
 
@@ -96,7 +90,7 @@ class ReportMasker:
         if not run.attempt.held_output:
             return run
         held = self._decrypt_held_output(run).decode(errors="replace")
-        text = self._mask_output(held, truncated=True)
+        text = self._mask(held, truncated=True)
         run = update_attempt(run, held_output="")
         return replace(run, output=(*run.output, NewOutput(text=text)))
 

@@ -6,7 +6,7 @@ place. The history then also shows why a report failed.
 
 from functools import partial
 
-from tocsin.domain.executions.keywords import encode_keyword, is_slow_search
+from tocsin.domain.executions.keywords import contains, encode_keyword, is_slow_search
 from tocsin.domain.monitors.model import MonitorSpec
 from tocsin.pacing import run_aside
 
@@ -53,7 +53,7 @@ class KeywordScanner:
         text = self._overlap + chunk
         self._overlap = text[-self._longest :]
         for kind in self._wanted.copy():
-            if found := next((form for form in kind if form in text), None):
+            if found := next((form for form in kind if contains(text, form)), None):
                 self._found.append(found)
                 self._wanted.remove(kind)
 

@@ -238,7 +238,7 @@ class CommandRunService:
             lines = command_runs.prefix_output_lines(run, runner.name, data, offset)
             return masker.append_lines(*lines)
 
-        run = await self._deferred.update_output(found, decide, masker, len(data))
+        run = await self._deferred.update(found.execution.id, found.attempt.number, decide)
         return command_runs.should_stop(run, runner.name)
 
     async def finish(self, runner: Runner, ref: str, claim: str, report: CommandResult) -> None:
@@ -247,10 +247,10 @@ class CommandRunService:
         masker = await self._deferred.build_masker(found)
         reported = command_runs.result_from_report(found, share, report)
         result = await masker.mask_result(reported, runner.namespace)
-        await self._deferred.update_output(
-            found,
+        await self._deferred.update(
+            found.execution.id,
+            found.attempt.number,
             lambda run, now: command_runs.finish(masker.flush(run), runner.name, result, now),
-            masker,
         )
 
     async def _fail_before_start(

@@ -11,14 +11,11 @@ import fcntl
 import sqlite3
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 CHECKPOINT_PAGES = 4_000
 """WAL pages (4 KiB) per checkpoint; the default of 1,000 recopies hot pages too often."""
-
-EARLY_CHECKPOINT_PAGES = 700
-"""The same after a bulk write. Its pages all differ, and 4,000 would hold the writer for 100 ms."""
 
 CHECKPOINT_INTERVAL = 0.1
 """Minimum seconds between a process's checkpoint attempts, to keep overhead low."""
@@ -51,22 +48,19 @@ class CheckpointLock:
         self._next = 0.0
 
     @contextmanager
-    def allow_checkpoint(
-        self, driver: sqlite3.Connection, *, early: bool = False
-    ) -> Iterator[None]:
+    def allow_checkpoint(self, driver: sqlite3.Connection) -> Iterator[None]:
         """Allow a commit inside the ``with`` block to run a WAL checkpoint, if one is due.
 
         Skipped if another process holds the lock. Begin the transaction first, so the WAL exists.
         """
-        if not early and (not SERIALIZE_CHECKPOINTS or time.monotonic() < self._next):
+        if not SERIALIZE_CHECKPOINTS or time.monotonic() < self._next:
             yield
             return
-        with self._lock() if SERIALIZE_CHECKPOINTS else nullcontext(enter_result=True) as acquired:
+        with self._lock() as acquired:
             if not acquired:
                 yield
                 return
-            pages = EARLY_CHECKPOINT_PAGES if early else CHECKPOINT_PAGES
-            driver.execute(f"PRAGMA wal_autocheckpoint = {pages}")
+            driver.execute(f"PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}")
             try:
                 yield
             finally:

@@ -187,13 +187,7 @@ class ConnectionPool:
             if conn is not None:
                 _close_connection(conn)
 
-    def write(
-        self,
-        work: Callable[[Connection], T],
-        *,
-        requested_at: float | None = None,
-        is_bulk: bool = False,
-    ) -> T:
+    def write(self, work: Callable[[Connection], T], *, requested_at: float | None = None) -> T:
         """Run a write transaction.
 
         ``requested_at`` is when the write was queued (monotonic time). If another write has timed
@@ -202,12 +196,12 @@ class ConnectionPool:
         if requested_at is not None and self._locked is not None and requested_at < self._locked[0]:
             raise StoreLocked(self._locked[1])
         try:
-            return self._write(work, is_bulk=is_bulk)
+            return self._write(work)
         except StoreLocked as error:
             self._locked = time.monotonic(), str(error)
             raise
 
-    def _write(self, work: Callable[[Connection], T], *, is_bulk: bool) -> T:
+    def _write(self, work: Callable[[Connection], T]) -> T:
         with self._translate_errors():
             conn = self._writer
             if conn is None:
@@ -219,7 +213,7 @@ class ConnectionPool:
                 with ExitStack() as until_committed, _commit_or_rollback(driver):
                     result = work(conn)
                     if lock is not None and driver.total_changes != changes:
-                        until_committed.enter_context(lock.allow_checkpoint(driver, early=is_bulk))
+                        until_committed.enter_context(lock.allow_checkpoint(driver))
                     return result
             except Exception as error:
                 if _is_database_error(error) and self.path != MEMORY:

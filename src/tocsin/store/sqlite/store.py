@@ -73,7 +73,7 @@ class _SqliteDatabase:
         if kind == "bulk":
             # The queue stays first in, first out, so neither small nor bulk writes can starve.
             async with self._bulk_turn:
-                return await self._runner.write(partial(write, is_bulk=True))
+                return await self._runner.write(write)
         return await self._runner.write(write, first=kind in {"urgent", "lease"})
 
     async def read(self, work: Callable[[Connection], T]) -> T:

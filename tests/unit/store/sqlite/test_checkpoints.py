@@ -48,19 +48,6 @@ def test_the_writer_that_fills_the_log_checkpoints_it(two: tuple[ConnectionPool,
         assert copied(two[0]) > 20 * number
 
 
-@pytest.mark.parametrize("serialized", [True, False])
-def test_a_bulk_write_leaves_no_long_checkpoint_to_a_later_one(
-    two: tuple[ConnectionPool, ...], monkeypatch: pytest.MonkeyPatch, serialized: bool
-) -> None:
-    monkeypatch.setattr(checkpoints, "SERIALIZE_CHECKPOINTS", serialized)
-    monkeypatch.setattr(checkpoints, "CHECKPOINT_PAGES", 1_000)
-    monkeypatch.setattr(checkpoints, "EARLY_CHECKPOINT_PAGES", 10)
-    two[0].write(fill, is_bulk=True)
-    before = copied(two[0])
-    two[0].write(fill)
-    assert copied(two[0]) == before > 20
-
-
 def test_only_one_process_checkpoints_at_a_time(two: tuple[ConnectionPool, ...]) -> None:
     one, other = two
     assert one._checkpoint_lock is not None
