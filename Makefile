@@ -33,6 +33,8 @@ help:  ## List the targets
 	@echo
 	@echo 'ARGS="…" passes arguments: make run ARGS="--port 9000", make test ARGS="-k cli -x"'
 
+# The log of the demonstration jobs would push the first key off the screen.
+run: export TOCSIN_LOG_LEVEL ?= error
 run: $(INSTALLED)  ## Start Tocsin with demonstration jobs, on data/tocsin.db
 	@mkdir -p data
 	@$(BIN)/python tools/ui.py build || echo "Continuing without the web UI; the API still works."
@@ -135,7 +137,8 @@ clean:  ## Remove build output and environments; keep data/
 
 # --inexact leaves the development packages where they are. The form for a calendar needs `holidays`.
 $(INSTALLED): pyproject.toml uv.lock | $(UV)
-	$(SYNC) --no-default-groups --extra holidays --inexact
+	@echo "Installing the dependencies into .venv"
+	@$(SYNC) --quiet --no-default-groups --extra holidays --inexact
 	@touch $@
 
 $(SYNCED): pyproject.toml uv.lock | $(UV)

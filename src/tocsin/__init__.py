@@ -1,11 +1,16 @@
 """A job scheduler and cron monitor that calls URLs, runs commands and alerts you to failures.
 
 This package exports ``Client``, ``AsyncClient`` and the other names of ``tocsin.client``. It also
-exports ``Node`` and ``scheduled``, which run Tocsin inside your program.
+exports ``Node``, ``scheduled`` and ``run_later``, which run Tocsin inside your program.
 """
 
 # Names are loaded lazily, so that `tocsin exec` starts quickly, and declared in __init__.pyi.
-_EMBEDDED = {"Node": "node", "scheduled": "declared"}
+_EMBEDDED = {
+    "Node": "node",
+    "scheduled": "declared",
+    "run_later": "later",
+    "APSCHEDULER_DEFAULTS": "defaults",
+}
 
 
 def __dir__() -> list[str]:

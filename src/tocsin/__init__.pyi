@@ -35,6 +35,8 @@ from tocsin.client import monitored as monitored
 from tocsin.client import verify as verify
 from tocsin.client import watch as watch
 from tocsin.node.embedded.declared import scheduled as scheduled
+from tocsin.node.embedded.defaults import APSCHEDULER_DEFAULTS as APSCHEDULER_DEFAULTS
+from tocsin.node.embedded.later import run_later as run_later
 from tocsin.node.embedded.node import Node as Node
 
 __version__: str

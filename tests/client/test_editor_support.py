@@ -19,7 +19,14 @@ pytestmark = pytest.mark.slow
 SOURCE = Path(tocsin.__file__).parent
 NAMES = {
     "tocsin_client": {*tocsin.client.__all__, "__version__"},
-    "tocsin": {*tocsin.client.__all__, "__version__", "Node", "scheduled"},
+    "tocsin": {
+        *tocsin.client.__all__,
+        "__version__",
+        "Node",
+        "scheduled",
+        "run_later",
+        "APSCHEDULER_DEFAULTS",
+    },
 }
 
 

@@ -197,7 +197,7 @@ def test_importing_a_crontab_ends_with_a_delivered_alert(visit, node, receiver, 
     page.get_by_role("button", name="Apply 3 changes").click()
     expect(page.get_by_text("Disable 1 job in your old scheduler")).to_be_visible()
     expect(page.get_by_text("Imported as paused: expire.")).to_be_visible()
-    snippet = page.get_by_role("region", name="For crontab")
+    snippet = page.get_by_role("region", name="New crontab")
     expect(snippet).to_contain_text(node.get("/monitors/backup")["ping_url"])
     assert node.get("/jobs/purge")["schedule"]["timezone"] == "Europe/Berlin"
     page.get_by_role("button", name="Continue").click()

@@ -11,6 +11,7 @@ from tests.cli.terraform_samples import EXPRESSIONS, MODULE, job
 from tests.inputs import samples
 from tests.support.build import NOW
 from tocsin.channels.discord import escape_markdown
+from tocsin.channels.webhook_template import find_template_error
 from tocsin.cli.common.failure import CommandFailed
 from tocsin.cli.files.definitions import parse_documents
 from tocsin.cli.imports.render import render_file
@@ -121,6 +122,10 @@ READERS = {
     "placeholders": Reader(Template.parse_url, [samples.URL], (ValueError,)),
     "placeholders in JSON": Reader(
         lambda text: JsonTemplate.parse({text: text.split("&")}), [samples.URL], (ValueError,)
+    ),
+    "webhook template": Reader(
+        partial(find_template_error, content_type="application/json"),
+        ['{"a": "{{ title }} {{ secret.A }}"}'],
     ),
     "url": Reader(masked_url, [samples.URL]),
     "pattern": Reader(

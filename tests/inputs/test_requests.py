@@ -12,6 +12,7 @@ from urllib.parse import quote
 import pytest
 from fastapi.routing import iter_route_contexts
 
+from tests.api.operations import NEEDS_ACCOUNT
 from tests.inputs.growth import find_growth_up_to
 from tests.inputs.places import ANY_TEXT, Place, list_places, list_shapes, list_text_shapes, put
 from tests.inputs.samples import ODD_PARAMETERS, ODD_VALUES, UNDOCUMENTED
@@ -100,7 +101,7 @@ def test_the_work_on_a_body_grows_with_its_size(server):
     for schema, requests in list_requests(server):
         for request in requests:
             response = server.send(request)
-            if not response.is_success:
+            if not response.is_success and request.path != NEEDS_ACCOUNT:
                 faults.append(f"{request.path}: the sample is refused: {response.text}")
         for request, place in choose_places(server, schema, requests):
             key = (place.name, place.value is None)

@@ -66,6 +66,14 @@ EXAMPLES = {
         ("channel", f"settings.{name}"): {"settings": EMAIL | OAUTH}
         for name in OAUTH.keys() - {"user"}
     },
+    **{
+        ("channel", f"settings.{name}"): {
+            "kind": "webhook",
+            "settings": {"url": "https://example.com", name: value},
+        }
+        for name, value in (("method", "PUT"), ("content_type", "text/json"), ("body", "{}"))
+    },
+    ("job", "target.arguments"): {"target": {"function": "shop/remind", "arguments": {"user": 6}}},
     ("job", "after"): {"after": ["load"]},
     ("job", "wait"): {"after": ["load"], "wait": "1h"},
     ("job", "links"): {"links": [{"title": "Runbook", "url": "https://example.com"}]},

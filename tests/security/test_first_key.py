@@ -298,3 +298,12 @@ def test_oversized_headers_are_rejected(node: Callable[..., Tocsin]) -> None:
     job = {"schedule": {"every": "1h"}, "target": {"log": "tick"}, "description": "x" * 2_000}
     one.create([job] * 200, batch=200)
     assert one.client.get("/healthz", headers={"X-Long": "x" * 30_000}).status_code == 200
+
+
+def test_a_restart_of_the_demonstration_says_how_to_sign_in(node: Callable[..., Any]) -> None:
+    server = node(Plain, options=["--demo"], env={"TOCSIN_EGRESS_DENY": "*"}).start()
+    assert "Sign in at" not in server.whole_log()
+    server.kill()
+    log = server.start().whole_log()
+    assert f"Sign in at http://127.0.0.1:{server.port}/" in log
+    assert KEY not in log

@@ -13,21 +13,31 @@ from tocsin.domain.instant import MINUTE, SECOND, Millis
 OAUTH_SETTINGS: Final = (
     Setting(
         name="oauth_token_url",
+        section="OAuth",
         description="The provider's token endpoint, to sign in with OAuth instead of a password.",
         form=SettingType.URL,
         example="https://login.microsoftonline.com/TENANT/oauth2/v2.0/token",
     ),
-    Setting(name="oauth_client_id", description="The client id of your OAuth application."),
     Setting(
-        name="oauth_client_secret", description="The application's client secret.", secret=True
+        name="oauth_client_id",
+        section="OAuth",
+        description="The client id of your OAuth application.",
+    ),
+    Setting(
+        name="oauth_client_secret",
+        section="OAuth",
+        description="The application's client secret.",
+        secret=True,
     ),
     Setting(
         name="oauth_scope",
+        section="OAuth",
         description="The scope to request. Microsoft 365 needs one.",
         example="https://outlook.office365.com/.default",
     ),
     Setting(
         name="oauth_refresh_token",
+        section="OAuth",
         description="A refresh token of the user. Gmail needs one.",
         secret=True,
     ),

@@ -57,6 +57,8 @@ def _describe_setting(setting: Setting) -> Json:
         "default": setting.default,
         "example": setting.example or None,
     }
+    if setting.section:
+        found["section"] = setting.section
     if setting.form is SettingType.CHOICE:
         found["choices"] = list(setting.choices)
     if setting.form is SettingType.NUMBER:

@@ -13,9 +13,11 @@ from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.services.alerts.channel_secrets import FilledText
 
 MAX_LENGTH: Final = 2_000
 """Maximum length of a text value."""
+MAX_TEMPLATE: Final = 10_000
 MAX_ENTRIES: Final = 50
 """Maximum number of entries in a list or object."""
 
@@ -41,6 +43,8 @@ class SettingType(StrEnum):
     """A list of strings, or a single string."""
     HEADERS = "headers"
     """An object that maps HTTP header names to values."""
+    TEMPLATE = "template"
+    """Text with placeholders, which may have several lines."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -61,6 +65,8 @@ class Setting:
     lowest: int = 0
     highest: int = 2**31 - 1
     example: str = ""
+    section: str | None = None
+    """The title under which forms collapse a setting that few need."""
 
 
 def validate_settings(
@@ -117,6 +123,9 @@ def _value_error(setting: Setting, value: Json) -> str | None:
             )
         case SettingType.HEADERS:
             return _headers_error(value)
+        case SettingType.TEMPLATE:
+            fits = isinstance(value, str) and len(value) <= MAX_TEMPLATE
+            return None if fits else f"must be a string of up to {MAX_TEMPLATE:,} characters"
     assert_never(setting.form)
 
 
@@ -189,6 +198,13 @@ class SettingValues:
         if _is_integer(value):
             return str(value)
         return value.strip() if isinstance(value, str) else ""
+
+    def template(self, name: str) -> tuple[str, Mapping[str, str]]:
+        """Return a template as it was written, and the values of its secrets."""
+        value = self._values[name]
+        if isinstance(value, FilledText):
+            return value.written.strip(), value.secrets
+        return self.text(name), {}
 
     def secret_url_names(self) -> frozenset[str]:
         """Return the names of the URL settings whose values may contain a token."""

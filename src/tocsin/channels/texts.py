@@ -160,12 +160,14 @@ def format_elapsed(duration: Millis) -> str:
 
 
 def get_timezone(notice: Notification) -> str:
-    """Return the notification's time zone, or UTC if this machine does not know it."""
+    """Return the subjects' time zone, or else the server's; UTC if this machine lacks it."""
+    own = {subject.timezone for subject in notice.incident.subjects if subject.timezone}
+    zone = own.pop() if len(own) == 1 else notice.timezone
     try:
-        to_local_datetime(notice.at, notice.timezone)
+        to_local_datetime(notice.at, zone)
     except ValueError:  # An unknown zone must not prevent the alert.
         return "UTC"
-    return notice.timezone
+    return zone
 
 
 def format_time(instant: Millis, notice: Notification) -> str:
@@ -250,8 +252,13 @@ def format_of_subject(subject: Subject, notice: Notification) -> str:
 
 
 def format_context(notice: Notification) -> list[str]:
-    """Return lines on what fails: a description, the targets, hosts and owners, and a hint."""
-    down, lines = _list_failing_subjects(notice), []
+    """Return lines on what fails: last successes, a description, targets, hosts, owners, a hint."""
+    down = _list_failing_subjects(notice)
+    lines = [
+        f"Last success{format_of_subject(subject, notice)}: {format_time(at, notice)}"
+        for subject in down
+        if (at := subject.last_success_at) is not None
+    ]
     if described := next((one for one in down if one_line(one.description)), None):
         label = f"Description{format_of_subject(described, notice)}"
         lines.append(f"{label}: {truncate(one_line(described.description), 300)}")

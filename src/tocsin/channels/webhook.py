@@ -1,4 +1,4 @@
-"""The webhook channel: a JSON POST per notification, signed according to Standard Webhooks."""
+"""The webhook channel: a request per notification, signed according to Standard Webhooks."""
 
 from collections.abc import Mapping
 from typing import Final
@@ -8,6 +8,7 @@ from tocsin.channels.links import execution_url
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.texts import format_headline, mask_credentials_cached
+from tocsin.channels.webhook_template import event_type, find_template_error, render_template
 from tocsin.delivery.signing import HEADER
 from tocsin.domain.alerts.incident import Incident, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
@@ -18,6 +19,7 @@ from tocsin.domain.jobs.model import Json
 MAX_SUBJECTS: Final = 100
 
 _RESERVED_HEADERS = ("webhook-id", "webhook-timestamp", HEADER)
+_CUSTOM = "Custom request"
 
 
 class WebhookChannel:
@@ -26,6 +28,9 @@ class WebhookChannel:
     def __init__(self, values: SettingValues, transport: Transport) -> None:
         self._url = values.text("url")
         self._headers = values.headers("headers")
+        self._method = values.text("method")
+        self._content_type = _content_type(values)
+        self._template, self._secrets = values.template("body")
         self._sign = transport.sign
         self._client = JsonClient(
             "the webhook",
@@ -41,17 +46,23 @@ class WebhookChannel:
         )
 
     async def notify(self, notice: Notification) -> None:
-        """POST a notification as signed JSON, including minor updates that other kinds skip."""
-        body = encode_json(build_payload(notice))
+        """Send a notification. Without a template, that includes the updates that others skip."""
+        if self._template:
+            if notice.quiet and notice.notification_type is NotificationType.CHANGED:
+                return
+            body = render_template(self._template, self._content_type, self._secrets, notice)
+        else:
+            body = b"" if self._method == "GET" else encode_json(build_payload(notice))
         headers = [
-            *self._headers,
+            ("Content-Type", self._content_type),
+            *(header for header in self._headers if header[0].lower() != "content-type"),
             ("webhook-id", notice.key),
             ("webhook-timestamp", str(notice.at // 1_000)),
         ]
         signature = self._sign(notice.key, notice.at, body)
         if signature is not None:
             headers.append((HEADER, signature))
-        await self._client.send("POST", self._url, body, now=notice.at, headers=headers)
+        await self._client.send(self._method, self._url, body, now=notice.at, headers=headers)
 
 
 class Webhook(ChannelKind):
@@ -75,6 +86,28 @@ class Webhook(ChannelKind):
             secret=True,
             example='{"Authorization": "Bearer …"}',
         ),
+        Setting(
+            name="method",
+            description="The HTTP method. GET sends no body.",
+            form=SettingType.CHOICE,
+            choices=("POST", "PUT", "PATCH", "GET"),
+            default="POST",
+            section=_CUSTOM,
+        ),
+        Setting(
+            name="content_type",
+            description="The type of the body: JSON, XML, HTML, a URL-encoded form or text/plain.",
+            default="application/json",
+            section=_CUSTOM,
+        ),
+        Setting(
+            name="body",
+            description="Replaces Tocsin's JSON. Values such as {{ title }}, {{ text }}, "
+            "{{ url }}, {{ status }} and {{ secret.NAME }} are escaped for the content type.",
+            form=SettingType.TEMPLATE,
+            example='{"text": "{{ title }} {{ url }}"}',
+            section=_CUSTOM,
+        ),
     )
 
     def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
@@ -85,7 +118,27 @@ class Webhook(ChannelKind):
         if taken := [name for name in names if name.lower() in _RESERVED_HEADERS]:
             message = f"{taken[0]} is set by Tocsin; leave it out"
             found.append(FieldProblem(field="headers", message=message))
+        if not found and (error := _find_body_error(SettingValues(self.settings, settings))):
+            found.append(FieldProblem(field="body", message=error))
         return found
+
+
+def _content_type(values: SettingValues) -> str:
+    given = (value for name, value in values.headers("headers") if name.lower() == "content-type")
+    return next(given, values.text("content_type"))
+
+
+def _find_body_error(values: SettingValues) -> str | None:
+    template, _ = values.template("body")
+    if not template:
+        return (
+            None
+            if "json" in values.text("content_type")
+            else "is required unless the content type is JSON"
+        )
+    if values.text("method") == "GET":
+        return "cannot be sent with GET; leave it out, or choose another method"
+    return find_template_error(template, _content_type(values))
 
 
 def build_payload(notice: Notification) -> dict[str, Json]:
@@ -93,13 +146,13 @@ def build_payload(notice: Notification) -> dict[str, Json]:
     if notice.summary is not None:
         about = {"text": format_headline(notice), "namespace": notice.incident.namespace}
         return {
-            "type": "reliability.digest",
+            "type": event_type(notice),
             "timestamp": format_instant(notice.at),
             "data": {**about, "url": notice.url, **notice.summary.data},
         }
     if (run := notice.output) is not None:
         return {
-            "type": "execution.output",
+            "type": event_type(notice),
             "timestamp": format_instant(notice.at),
             "data": {
                 "text": format_headline(notice),
@@ -126,12 +179,8 @@ def build_payload(notice: Notification) -> dict[str, Json]:
             _render_incident(notice, one, notice.url and f"{notice.url}/{one.number}")
             for one in notice.digest
         ]
-    # Receivers get every change, so growth is not a separate event type.
-    event = notice.notification_type
-    if event is NotificationType.GREW:
-        event = NotificationType.CHANGED
     return {
-        "type": "test" if event is NotificationType.TEST else f"incident.{event}",
+        "type": event_type(notice),
         "timestamp": format_instant(notice.at),
         "data": data,
     }

@@ -38,8 +38,14 @@ class Feature:
         )
 
 
+PEOPLE = Feature(6, "person")
+
 FEATURES: list[Feature] = [
-    Feature(6, "person"),
+    PEOPLE,
+    Feature(6, "channel", "settings.method", within="kind=webhook"),
+    Feature(6, "channel", "settings.content_type", within="kind=webhook"),
+    Feature(6, "channel", "settings.body", within="kind=webhook"),
+    Feature(6, "job", "target.arguments", within="target.function"),
 ]
 """What definitions can use in this format, and could not in the one before."""
 

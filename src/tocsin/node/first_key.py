@@ -22,14 +22,28 @@ log = structlog.stdlib.get_logger("tocsin")
 STRONG_KEY_LENGTH = 32
 """A shorter bootstrap key causes a warning."""
 
+_REMINDER = """
+    Sign in at {url}/ with your account or a key.
+    The saved key     tocsin login --show
+    A new admin key   tocsin keys recover --database URL
+
+"""
+
 
 async def ensure_first_key(
-    store: AccessStore, keys: KeyService, *, bootstrap_key: str | None, url: str, announce: bool
+    store: AccessStore,
+    keys: KeyService,
+    *,
+    bootstrap_key: str | None,
+    url: str,
+    announce: bool,
+    remind: bool,
 ) -> None:
     """Create the first admin key if no key ever existed; raises ``StoreError`` on failure.
 
     Its secret is ``bootstrap_key`` if that is set. Otherwise, with ``announce``, a random key is
-    created, printed and saved for the CLI; without it, only a warning is logged.
+    created, printed and saved for the CLI; without it, only a warning is logged. With
+    ``remind``, a start that creates no key prints how to sign in.
     """
     if bootstrap_key is None and not announce:
         if not await store.list_keys():
@@ -40,6 +54,8 @@ async def ensure_first_key(
         return
     created = await keys.create_first_admin(bootstrap_key)
     if created is None:
+        if announce and remind:
+            sys.stderr.write(_REMINDER.format(url=url))
         if bootstrap_key is not None and await store.find_key(secret_hash(bootstrap_key)) is None:
             log.warning(
                 "first_key.ignored",

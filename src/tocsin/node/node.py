@@ -541,6 +541,7 @@ class Node:
             bootstrap_key=settings.bootstrap_key,
             url=self._url,
             announce=settings.log_format != "json",
+            remind=settings.demo and (self._role is None or self._role.does_initial_setup),
         )
         if settings.watcher_key is not None:
             await keys.ensure_watcher_key(settings.watcher_key)

@@ -465,7 +465,8 @@ class Settings(BaseSettings, SsoSettings, ExternalSecretSettings, RunnerSettings
 
     # --- Alerts
     alert_timezone: Annotated[str, AfterValidator(checks.validate_timezone)] = Field(
-        "UTC", description="Time zone used in alerts, such as `Europe/Berlin`."
+        "UTC",
+        description="Time zone of alerts whose subjects have UTC, no zone or different zones.",
     )
     sqs_inputs: Annotated[str, AfterValidator(check_inputs), COMMAS] = Field(
         "",

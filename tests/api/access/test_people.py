@@ -261,7 +261,7 @@ async def test_during_an_upgrade_nobody_is_stored_but_a_leaver_can_be_removed(si
     old_key = replace(first, name="old", created_by="Leaver")
     await store.replace_key(old_key, if_hash=first.hash)
     assert (await site.invite()).json()["errors"][0]["code"] == "upgrade_in_progress"
-    await site.sign_in()
+    assert (await site.sign_in()).status_code == 401, "a stranger must not learn of the nodes"
     assert store.table("access_people") == store.table("sign_in_attempts") == {}
     removal = (await site.admin.delete(f"{PEOPLE}/leaver")).json()
     assert [key["name"] for key in removal["keys"]] == ["old"]

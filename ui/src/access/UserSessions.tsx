@@ -12,6 +12,7 @@ export function UserSessions() {
   const { data, refetch } = useQuery({
     queryKey: ["user-sessions"],
     queryFn: ({ signal }) => unwrap(api.GET("/api/v1/sessions", { signal })),
+    refetchInterval: (query) => (query.state.data ? 10_000 : false),
   });
   const end = useMutation({
     mutationFn: (user: string) => unwrap(api.POST("/api/v1/sessions:end", { body: { user } })),

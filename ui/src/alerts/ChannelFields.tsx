@@ -1,6 +1,6 @@
 import { Switch } from "@mantine/core";
-import type { ChannelKindOut, ChannelOut } from "../api/schema";
-import { type Editor, NameInput } from "../forms";
+import type { ChannelKindOut, ChannelOut, SettingOut } from "../api/schema";
+import { Advanced, type Editor, NameInput } from "../forms";
 import { errorsAt } from "../lib/fields";
 import { type ChannelForm, MASKED_SECRET } from "./channelForm";
 import { SettingField } from "./SettingField";
@@ -14,18 +14,32 @@ export function ChannelFields({
   editor: Editor<ChannelForm, ChannelOut>;
 }) {
   const { form, set, errors, stored } = editor;
+  const settingsIn = (section?: string) =>
+    kind.settings.filter((setting) => setting.section === section);
+  const sections = new Set(kind.settings.flatMap((setting) => setting.section ?? []));
+  const field = (setting: SettingOut) => (
+    <SettingField
+      key={setting.name}
+      setting={setting}
+      value={form.settings[setting.name] ?? ""}
+      hasStoredSecret={stored?.settings[setting.name] === MASKED_SECRET}
+      error={errorsAt(errors, `settings.${setting.name}`)}
+      onChange={(value) => set({ settings: { ...form.settings, [setting.name]: value } })}
+    />
+  );
   return (
     <>
       <NameInput editor={editor} required />
-      {kind.settings.map((setting) => (
-        <SettingField
-          key={setting.name}
-          setting={setting}
-          value={form.settings[setting.name] ?? ""}
-          hasStoredSecret={stored?.settings[setting.name] === MASKED_SECRET}
-          error={errorsAt(errors, `settings.${setting.name}`)}
-          onChange={(value) => set({ settings: { ...form.settings, [setting.name]: value } })}
-        />
+      {settingsIn().map(field)}
+      {[...sections].map((section) => (
+        <Advanced
+          key={section}
+          title={section}
+          open={settingsIn(section).some(({ name }) => stored?.settings[name])}
+          plain
+        >
+          <div className="inline-fields">{settingsIn(section).map(field)}</div>
+        </Advanced>
       ))}
       <Switch
         label="Default channel"

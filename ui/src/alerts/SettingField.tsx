@@ -6,6 +6,7 @@ import {
   PasswordInput,
   Switch,
   TagsInput,
+  Textarea,
   TextInput,
 } from "@mantine/core";
 import { IconPlus, IconX } from "@tabler/icons-react";
@@ -91,6 +92,19 @@ export function SettingField({
         <NativeSelect
           {...common}
           data={setting.choices ?? []}
+          value={String(value)}
+          onChange={(event) => onChange(event.currentTarget.value)}
+        />
+      );
+    case "template":
+      return (
+        <Textarea
+          {...common}
+          placeholder={placeholder}
+          classNames={{ input: "mono" }}
+          spellCheck={false}
+          autosize
+          minRows={3}
           value={String(value)}
           onChange={(event) => onChange(event.currentTarget.value)}
         />

@@ -62,7 +62,7 @@ export function settingsFromForm(
 }
 
 function settingFrom(
-  { form, default: defaultValue }: SettingOut,
+  { form, default: defaultValue, section }: SettingOut,
   formValue: SettingValue,
 ): unknown {
   if (formValue === MASKED_SECRET) return MASKED_SECRET;
@@ -70,7 +70,7 @@ function settingFrom(
     return formValue === Boolean(defaultValue) ? undefined : formValue;
   if (typeof formValue === "string") {
     const text = formValue.trim();
-    if (!text) return undefined;
+    if (!text || (section && text === defaultValue)) return undefined;
     // Send invalid numbers as text, so that the server returns its validation error.
     return form === "number" && /^-?\d{1,15}$/.test(text) ? Number(text) : text;
   }

@@ -10849,10 +10849,10 @@ export interface components {
             example: string | null;
             /**
              * Form
-             * @description `id`: a text or a whole number; `texts`: a list; `headers`: an object of names and values.
+             * @description `id`: a text or a whole number; `texts`: a list; `headers`: an object of names and values; `template`: lines with placeholders.
              * @enum {string}
              */
-            form: "text" | "id" | "url" | "number" | "switch" | "choice" | "texts" | "headers";
+            form: "text" | "id" | "url" | "number" | "switch" | "choice" | "texts" | "headers" | "template";
             /** Highest */
             highest?: number;
             /** Lowest */
@@ -10866,6 +10866,11 @@ export interface components {
              * @description A secret value: returned as `***`.
              */
             secret: boolean;
+            /**
+             * Section
+             * @description Groups settings that few need.
+             */
+            section?: string;
         };
         /**
          * Severity
@@ -11547,6 +11552,13 @@ export interface components {
              * @description Arguments, with placeholders.
              */
             args?: string[] | null;
+            /**
+             * Arguments
+             * @description With `function`: its keyword arguments, up to 16 KiB of JSON.
+             */
+            arguments?: {
+                [key: string]: unknown;
+            } | null;
             /** @description Basic or bearer authentication; by default none. */
             auth?: components["schemas"]["AuthIn"] | null;
             /**
@@ -11726,6 +11738,10 @@ export interface components {
             amqp?: string;
             /** Args */
             args?: string[];
+            /** Arguments */
+            arguments?: {
+                [key: string]: unknown;
+            };
             auth?: components["schemas"]["TargetAuth"];
             /** Body */
             body?: unknown;

@@ -44,7 +44,8 @@ export function BusinessDayCalendar({ value, errors, onChange }: Props) {
   return <NativeSelect {...input} data={withCurrentValue(choices, value)} />;
 }
 
-function FirstCalendar() {
+/** Creates a namespace's first calendar without leaving the form. */
+export function FirstCalendar({ onCreated }: { onCreated?: (name: string) => void }) {
   const client = useQueryClient();
   const { refusal } = useSession();
   const [country, setCountry] = useState("");
@@ -54,7 +55,10 @@ function FirstCalendar() {
         name: FIRST_CALENDAR,
         country: optionalText(country),
       }),
-    onSuccess: () => client.invalidateQueries({ queryKey: calendarsQuery.queryKey }),
+    onSuccess: () => {
+      onCreated?.(FIRST_CALENDAR);
+      return client.invalidateQueries({ queryKey: calendarsQuery.queryKey });
+    },
   });
   return (
     <div className="note" style={{ gridColumn: "1 / -1" }}>

@@ -2,9 +2,11 @@ import { Button, NativeSelect, TextInput } from "@mantine/core";
 import { IconChevronDown } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { type ChangeEvent, useId, useState } from "react";
+import { useSession } from "../api/session";
 import { serverTime } from "../lib/clock";
 import { errorsAt, type FieldError } from "../lib/fields";
 import { dateOf, LOCAL_ZONE } from "../lib/time";
+import { FirstCalendar } from "./BusinessDayCalendar";
 import { calendarsQuery, describeSource } from "./calendar";
 import { type DaysForm, isMonthly } from "./days";
 
@@ -24,18 +26,25 @@ interface Props {
   /** The field of the request that holds the schedule. */
   path: "schedule" | "recurring";
   value: DaysForm;
+  /** Whether the schedule names days of the month, of which a calendar should lose none. */
+  onDates?: boolean;
   errors: readonly FieldError[];
   onChange: (value: DaysForm) => void;
 }
 
 /** The calendar and repeat of a recurring schedule, collapsed while they are unused. */
-export function DayFields({ path, value, errors, onChange }: Props) {
+export function DayFields({ path, value, onDates, errors, onChange }: Props) {
   const list = useId();
   const isUsed = Boolean(value.calendar || value.unit || isMonthly(value));
   const [expanded, setExpanded] = useState(isUsed);
   // Only suggestions, because a key that is limited to tags cannot list calendars.
-  const [focused, setFocused] = useState(false);
-  const { data } = useQuery({ ...calendarsQuery, enabled: focused });
+  const mayList = useSession().tags === null;
+  const { data } = useQuery({ ...calendarsQuery, enabled: mayList && (expanded || isUsed) });
+  const setCalendar = (calendar: string) => {
+    const moves = onDates && !value.calendar && value.rule === "skip";
+    setExpanded(true);
+    onChange({ ...value, calendar, rule: moves ? "previous" : value.rule });
+  };
   const input = (field: keyof DaysForm, span: number, errorAt?: string) => ({
     style: { gridColumn: `span ${span}` },
     value: value[field],
@@ -65,6 +74,7 @@ export function DayFields({ path, value, errors, onChange }: Props) {
   const moves = value.rule === "next" || value.rule === "previous";
   return (
     <>
+      {data?.items.length === 0 && <FirstCalendar onCreated={setCalendar} />}
       <TextInput
         label="Calendar"
         description="Defines weekends and holidays."
@@ -72,8 +82,8 @@ export function DayFields({ path, value, errors, onChange }: Props) {
         list={list}
         spellCheck={false}
         autoComplete="off"
-        onFocus={() => setFocused(true)}
         {...input("calendar", 6, "calendar")}
+        onChange={(event) => setCalendar(event.currentTarget.value)}
       />
       <datalist id={list}>
         {data?.items.map((one) => (
@@ -85,7 +95,9 @@ export function DayFields({ path, value, errors, onChange }: Props) {
         description={
           moves
             ? "Runs that move to the same time run once."
-            : "How the calendar changes the schedule."
+            : monthly
+              ? "How the calendar changes the schedule."
+              : "A run on a closed day does not happen at all."
         }
         data={RULES}
         disabled={!value.calendar.trim() && !monthly}

@@ -1,10 +1,12 @@
 import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
-import { errorsAt, type JobForm } from "../lib/form";
+import { errorsAt, type JobForm, overlapOf } from "../lib/form";
 import { jsonProblem } from "../lib/json";
 import { POLICY_HELP } from "../lib/labels";
+import { SERVER_DEFAULT } from "../lib/retryConditions";
 import { PoolInput } from "../pools/PoolInput";
 import { TARGETS } from "../targets";
 import { withCurrentValue } from "./choices";
+import { type Repeats, repeatsOf, withRepeats } from "./repeats";
 
 type Errors = readonly { field: string; message: string }[];
 
@@ -36,9 +38,40 @@ export function retrySummary({ retry, target }: JobForm): string {
   return `Up to ${attempts} attempts${TARGETS[target.kind].retryNote?.(retry.on) ?? ""}`;
 }
 
-export function policySummary({ overlap, misfire, delivery }: JobForm): string {
+export function policySummary(form: JobForm): string {
+  const { misfire, delivery } = form;
   const guarantee = (delivery || "at_least_once").replaceAll("_", " ");
-  return `Overlap: ${overlap || "allow"} · misfires: ${misfire.policy || "latest"} · ${guarantee}`;
+  return `Overlap: ${overlapOf(form)} · misfires: ${misfire.policy || "latest"} · ${guarantee}`;
+}
+
+const REPEATS: Record<Repeats, { label: string; help: string }> = {
+  not_after_timeout: {
+    label: "No, not after a timeout",
+    help: "A slow target is called once. An error response, a broken connection or a crash can still repeat the call.",
+  },
+  never: {
+    label: "No, never",
+    help: "Only a call that could not be sent is retried. Choose this for payments and mailings.",
+  },
+  safe: {
+    label: "Yes, repeating it does no harm",
+    help: "A call that takes too long is sent again, even if the target is still working on it.",
+  },
+};
+
+/** One question that sets the delivery guarantee, and whether timeouts are retried. */
+export function RepeatField({ form, set }: Omit<Props, "errors">) {
+  const repeats = repeatsOf(form);
+  return (
+    <NativeSelect
+      style={{ gridColumn: "span 12" }}
+      label="Is it safe to repeat a call that may have arrived?"
+      description={REPEATS[repeats].help}
+      data={Object.entries(REPEATS).map(([value, { label }]) => ({ value, label }))}
+      value={repeats}
+      onChange={(event) => set(withRepeats(form, event.currentTarget.value as Repeats))}
+    />
+  );
 }
 
 export function RetryFields({ form, set, errors }: Props) {
@@ -99,7 +132,7 @@ export function RetryFields({ form, set, errors }: Props) {
         description="Error types and status codes."
         placeholder={
           form.retry.on === null
-            ? "connection, dns, timeout, 408, 425, 429, 5xx"
+            ? SERVER_DEFAULT.join(", ")
             : form.retry.on.length
               ? ""
               : "No retries"
@@ -131,17 +164,17 @@ export function PolicyFields({ form, set, errors }: Props) {
       <NativeSelect
         style={{ gridColumn: "span 6" }}
         label="Overlap policy"
-        description={POLICY_HELP.overlap[(form.overlap || "allow") as "allow"]}
+        description={POLICY_HELP.overlap[overlapOf(form) as "allow"]}
         data={withCurrentValue(
           [
-            { value: "allow", label: "Allow (default)" },
+            { value: "allow", label: "Allow" },
             { value: "skip", label: "Skip" },
             { value: "queue", label: "Queue" },
             { value: "replace", label: "Replace" },
           ],
-          form.overlap || "allow",
+          overlapOf(form),
         )}
-        value={form.overlap || "allow"}
+        value={overlapOf(form)}
         error={errorsAt(errors, "overlap")}
         onChange={(event) => set({ overlap: event.currentTarget.value })}
       />

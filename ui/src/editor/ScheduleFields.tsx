@@ -4,7 +4,7 @@ import { type ReactNode, useState } from "react";
 import { BusinessDayCalendar } from "../calendars/BusinessDayCalendar";
 import { DayFields } from "../calendars/DayFields";
 import { Segments } from "../components/Segments";
-import { fromCron } from "../lib/cron";
+import { fromCron, namesDates } from "../lib/cron";
 import { errorsAt, type JobForm, type ScheduleKind } from "../lib/form";
 import { fromWallTime, toWallTime } from "../lib/time";
 import { CronBuilder, cronForDays, isOnBusinessDay } from "./CronBuilder";
@@ -178,6 +178,7 @@ export function ScheduleFields({
         {["simple", "cron", "oncalendar"].includes(value.kind) && !onBusinessDay && (
           <DayFields
             path="schedule"
+            onDates={value.kind !== "oncalendar" && namesDates(value.cron)}
             value={value.days}
             errors={errors}
             onChange={(days) =>

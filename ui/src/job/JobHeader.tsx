@@ -38,6 +38,7 @@ import { useLiveGrid } from "../periods/useLiveGrid";
 import { RepairButton, useRepair } from "../periods/useRepair";
 import { refusalToDefine } from "../targets/permissions";
 import { BackfillForm } from "./BackfillForm";
+import { useDeclaration } from "./useDeclaration";
 
 /** The header of a job's page, with its name, status and actions. */
 export function JobHeader({ job }: { job: Job }) {
@@ -69,7 +70,8 @@ export function JobHeader({ job }: { job: Job }) {
   const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
   const defineRefusal = refusalToDefine(refusal, job.target);
   const managed = job.managed_by && `Edit it in the file of the runner ${job.managed_by}.`;
-  const editRefusal = defineRefusal ?? managed ?? null;
+  const declared = useDeclaration(job);
+  const editRefusal = defineRefusal ?? managed ?? declared;
   usePageShortcuts({
     t: () =>
       refusal("trigger") === null &&

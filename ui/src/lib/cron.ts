@@ -78,3 +78,8 @@ function dayNumber(text: string): number | null {
   const named = WEEKDAYS.findIndex((name) => name.toUpperCase() === text);
   return named >= 0 ? named : parseInRange(text, 0, 7);
 }
+
+/** Whether an expression runs on some days of the month, such as the 25th or the last. */
+export function namesDates(expression: string): boolean {
+  return /^([\d,]+|L)$/.test(expression.trim().split(/\s+/).at(-3) ?? "");
+}

@@ -128,9 +128,9 @@ describe("the form of a job", () => {
     };
     const { definition } = definitionFrom(form);
     expect(definition.target).toEqual({ url: "https://example.com", method: "POST" });
-    expect(definition.retry).toEqual({});
+    expect(definition.retry).toEqual({ on: ["connection", "dns", "408", "425", "429", "500-503"] });
     expect(definition).not.toHaveProperty("name");
-    expect(definition).not.toHaveProperty("overlap");
+    expect(definition).not.toHaveProperty("delivery");
   });
 
   it("reports invalid JSON", () => {

@@ -13,6 +13,7 @@ import {
   optionalText,
 } from "./fields";
 import { type ParameterRow, parameterRow, parametersOf } from "./parameters";
+import { withoutTimeouts } from "./retryConditions";
 import { LOCAL_ZONE } from "./time";
 
 export { errorsAt, type FieldError } from "./fields";
@@ -93,7 +94,14 @@ export const NEW_JOB: JobForm = {
     jitter: "",
   },
   target: targetForm({ url: "" }, {}),
-  retry: { max_attempts: "", initial: "", factor: "", max: "", jitter: "", on: null },
+  retry: {
+    max_attempts: "",
+    initial: "",
+    factor: "",
+    max: "",
+    jitter: "",
+    on: withoutTimeouts(null),
+  },
   misfire: { policy: "", grace: "", max: "" },
   overlap: "",
   pool: "",
@@ -102,6 +110,11 @@ export const NEW_JOB: JobForm = {
   retention: "",
   success_retention: "",
 };
+
+/** A new job's runs do not overlap. Triggers and parents bring work that must not be skipped. */
+export function overlapOf({ overlap, schedule, after }: JobForm): string {
+  return overlap || (schedule.kind === "on_demand" || after.length > 0 ? "queue" : "skip");
+}
 
 /** The initial form values for a new job that runs after `parent`. */
 export function newChildForm(parent: string): JobForm {
@@ -210,7 +223,7 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
       grace: optionalText(misfire.grace),
       max: optionalNumber(misfire.max),
     }),
-    overlap: optionalText(form.overlap),
+    overlap: overlapOf(form),
     pool: optionalText(form.pool),
     delivery: optionalText(form.delivery),
     success: form.success.length ? form.success : undefined,

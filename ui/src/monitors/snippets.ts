@@ -21,7 +21,7 @@ export interface Snippet {
 }
 
 // -d makes it a POST, which every monitor counts, with the Content-Length that some proxies need.
-const CURL = 'curl -fsS -m 10 --retry 5 -d "" -o /dev/null';
+export const CURL = 'curl -fsS -m 10 --retry 5 -d "" -o /dev/null';
 const COMMAND = "/path/to/command";
 const HIDDEN = "https://…/ping/…";
 
@@ -119,8 +119,11 @@ def ping(end="", text=""):
 ping("/start")
 try:
     main()  # your job
-except BaseException:
-    ping("/fail", traceback.format_exc())
+except BaseException as error:
+    if isinstance(error, SystemExit) and error.code in (0, None):
+        ping()
+    else:
+        ping("/fail", traceback.format_exc())
     raise
 ping()`,
   }),

@@ -10,18 +10,26 @@ import type { JobOut } from "../api/schema";
 import { AttemptView, ErrorExplanation, RequestView } from "../components/AttemptView";
 import { confirmIfAtMostOnce } from "../components/confirmIfAtMostOnce";
 import { Guarded } from "../components/Guarded";
+import { LinkButton } from "../components/LinkButton";
 import { Panel } from "../components/Panel";
 import { ParentFields } from "../dependencies/ParentFields";
 import { useParentSchedule } from "../dependencies/useParentSchedule";
 import { CurlImport } from "../editor/CurlImport";
 import { defaultJobName } from "../editor/defaultName";
 import { ParameterFields } from "../editor/ParameterFields";
-import { PolicyFields, policySummary, RetryFields, retrySummary } from "../editor/PolicyFields";
+import {
+  PolicyFields,
+  policySummary,
+  RepeatField,
+  RetryFields,
+  retrySummary,
+} from "../editor/PolicyFields";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
 import { JOB } from "../editor/resource";
 import { ScheduleFields } from "../editor/ScheduleFields";
 import { TargetFields } from "../editor/TargetFields";
 import { Advanced, type Editor, EditResource, FormPage, NameInput, Section } from "../forms";
+import { useDeclaration } from "../job/useDeclaration";
 import { jsonEqual } from "../lib/definition";
 import { type JobForm, NEW_JOB, newChildForm, scheduleFrom } from "../lib/form";
 import { describeRetention } from "../lib/retention";
@@ -66,6 +74,18 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
     onMutate: () => editor.setProblem(null),
     onError: (error) => editor.setProblem({ title: "Could not send the test call", error }),
   });
+  const declared = useDeclaration(stored);
+  if (stored && declared) {
+    return (
+      <>
+        <div className="page-head">
+          <h1>{stored.name} is defined in code</h1>
+        </div>
+        <p>{declared} You can still pause and trigger it.</p>
+        <LinkButton to={`/jobs/${stored.name}`}>Open the job</LinkButton>
+      </>
+    );
+  }
   return (
     <FormPage
       editor={editor}
@@ -133,6 +153,11 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           )}
         </CurlImport>
       </Section>
+      {TARGETS[form.target.kind].mayTimeOut && (
+        <Section>
+          <RepeatField form={form} set={set} />
+        </Section>
+      )}
       <Advanced
         title="Parameters"
         summary={form.params.map((row) => row.name).join(", ") || "None"}

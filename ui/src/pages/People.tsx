@@ -21,6 +21,7 @@ import { AccountForm } from "../people/AccountForm";
 import { RemovePerson } from "../people/RemovePerson";
 
 const PASSWORDS_OFF = features.has("passwords") ? null : "Passwords are off on this server";
+const LOOPBACK = /^https?:\/\/(127\.|localhost[:/]|\[::1\])/;
 const ROW_BUTTON = { variant: "subtle", color: "gray", size: "compact-xs" } as const;
 
 export default function People() {
@@ -30,6 +31,7 @@ export default function People() {
   const people = useQuery({
     queryKey: ["people"],
     queryFn: ({ signal }) => unwrap(api.GET("/api/v1/people", { signal })),
+    refetchInterval: 10_000,
   });
   const [params, change] = useUrlState();
   const [editing, setEditing] = useState<PersonOut>();
@@ -161,6 +163,8 @@ export default function People() {
       >
         Send this link privately: whoever opens it sets the password. It works once, expires{" "}
         <RelTime at={linked?.link_expires_at ?? null} />, and will not be shown again.
+        {LOOPBACK.test(linked?.link ?? "") &&
+          " It opens only on this machine; for other devices, start the server with --host and --public-url."}
       </OneTimeSecretDialog>
     </>
   );

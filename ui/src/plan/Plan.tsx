@@ -67,7 +67,11 @@ export function Plan({
               </Button>
             )}
           </Guarded>
-          <span className="dim">in namespace {namespace}</span>
+          <span className="dim">
+            in namespace {namespace}
+            {proposal.startsPaused &&
+              "; new jobs stay paused until you start them in the next step"}
+          </span>
         </div>
       )}
     </>

@@ -7,6 +7,8 @@ import type { Resources } from "./file";
 export interface Proposal extends Pick<PlanOut, "steps" | "warnings"> {
   namespace: string;
   resources: Resources;
+  /** Whether the jobs that it creates are paused. Their plan still shows when they would run. */
+  startsPaused?: boolean;
 }
 
 export const isChange = (step: StepOut) => step.action === "create" || step.action === "update";
@@ -21,7 +23,15 @@ export async function requestPlan(resources: Resources, namespace: string): Prom
 }
 
 /** Applies a plan, and returns its steps with their results. Later edits are not overwritten. */
-export async function applyPlan({ namespace, resources, steps }: Proposal): Promise<StepOut[]> {
+export async function applyPlan(proposal: Proposal): Promise<StepOut[]> {
+  const { namespace, steps, startsPaused } = proposal;
+  const resources = { ...proposal.resources };
+  if (startsPaused && resources.jobs) {
+    const created = new Set(steps.filter((step) => step.action === "create").map(keyOf));
+    resources.jobs = resources.jobs.map((job) =>
+      created.has(`job/${job.name}`) ? { ...job, status: "paused" } : job,
+    );
+  }
   const if_versions = Object.fromEntries(
     steps.filter(isChange).map((step) => [keyOf(step), step.version]),
   );

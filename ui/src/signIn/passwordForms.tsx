@@ -14,7 +14,7 @@ const PATH = "/api/v1/session/password";
 const MIN_LENGTH = 12;
 
 /** Phones zoom into smaller inputs. */
-const SIZE = "md";
+const STYLES = { input: { fontSize: 16 } };
 
 type Values = Record<string, FormDataEntryValue>;
 
@@ -52,7 +52,7 @@ function PasswordForm({
   );
 }
 
-const REQUIRED = { size: SIZE, required: true, withAsterisk: false } as const;
+const REQUIRED = { size: "md", styles: STYLES, required: true, withAsterisk: false } as const;
 const EMAIL = {
   ...REQUIRED,
   label: "Email",

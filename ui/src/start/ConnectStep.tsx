@@ -4,27 +4,19 @@ import { useState } from "react";
 import { Navigate } from "react-router";
 import { Loading } from "../components/Loading";
 import { RelTime } from "../components/Time";
-import { count } from "../lib/text";
 import { monitorQuery } from "../monitors/queries";
 import { SnippetTabs } from "../monitors/SnippetTabs";
+import { lastPaste } from "./crontab";
+import { FinishedCrontab, StartJobs } from "./Handover";
 import "../monitors/monitors.css";
 import { StepPage, StepStatus } from "./StepPage";
-import { useProgress } from "./starts";
-
-const MAX_NAMED = 10;
-
-function listOf(names: readonly string[]): string {
-  const listed = names.slice(0, MAX_NAMED).join(", ");
-  return names.length > MAX_NAMED
-    ? `${listed} and ${count(names.length - MAX_NAMED, "other")}`
-    : listed;
-}
+import { listOf, useProgress } from "./starts";
 
 /** What to change outside Tocsin: add pings to monitored jobs, and disable imported ones. */
 export function ConnectStep() {
   const { created, continueTo } = useProgress();
-  const { jobs = [], paused = [], monitors = [] } = created;
-  const active = jobs.filter((name) => !paused.includes(name));
+  const { jobs = [], paused = [], monitors = [], waiting = [] } = created;
+  const crontab = created.paste === lastPaste.id ? lastPaste.crontab : undefined;
   const [selected, setSelected] = useState(monitors[0]);
   if (jobs.length + monitors.length === 0) return <Navigate to=".." relative="path" replace />;
   return (
@@ -36,14 +28,8 @@ export function ConnectStep() {
           : "Finish the move in your old scheduler."
       }
     >
-      {active.length > 0 && (
-        <div className="note warn">
-          <div className="wrap">
-            <strong>Disable {count(active.length, "job")} in your old scheduler,</strong> or both
-            will make the calls: {listOf(active)}.
-          </div>
-        </div>
-      )}
+      {crontab && <FinishedCrontab crontab={crontab} />}
+      <StartJobs />
       {paused.length > 0 && (
         <div className="note">
           <div className="wrap">
@@ -62,23 +48,27 @@ export function ConnectStep() {
           onChange={(event) => setSelected(event.currentTarget.value)}
         />
       )}
-      {selected && <FirstPing name={selected} />}
+      {selected && <FirstPing name={selected} withSnippets={!crontab} />}
       <div className="start-actions">
-        <Button size="sm" onClick={() => continueTo("alert")}>
-          Continue
+        <Button
+          size="sm"
+          variant={waiting.length ? "default" : "filled"}
+          onClick={() => continueTo("alert")}
+        >
+          {waiting.length ? "Continue, and leave them paused" : "Continue"}
         </Button>
       </div>
     </StepPage>
   );
 }
 
-function FirstPing({ name }: { name: string }) {
+function FirstPing({ name, withSnippets }: { name: string; withSnippets: boolean }) {
   const query = useQuery(monitorQuery(name));
   const monitor = query.data;
   if (!monitor) return <Loading query={query} />;
   return (
     <>
-      <SnippetTabs monitor={monitor} />
+      {withSnippets && <SnippetTabs monitor={monitor} />}
       <StepStatus done={monitor.last_report_at !== null}>
         {monitor.last_report_at === null ? (
           "No ping yet. You can continue without waiting for it."

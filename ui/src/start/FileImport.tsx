@@ -2,9 +2,10 @@ import { Button, FileButton, Switch, Textarea, TextInput } from "@mantine/core";
 import { useIsMutating, useMutation } from "@tanstack/react-query";
 import { parse } from "lossless-json";
 import { useEffect, useRef, useState } from "react";
+import { fetchJson } from "../api/client";
 import { send } from "../api/exact";
 import { ApiError } from "../api/problem";
-import type { ImportIn, ImportOut, StepOut } from "../api/schema";
+import type { ImportIn, ImportOut, JobOut, StepOut } from "../api/schema";
 import { useSession } from "../api/session";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
@@ -14,9 +15,12 @@ import { Advanced, Section } from "../forms";
 import { revealInvalid } from "../forms/Notices";
 import { errorsAt, optionalText } from "../lib/fields";
 import { LOCAL_ZONE } from "../lib/time";
+import { randomUuid } from "../lib/uuid";
 import { APPLY_MUTATION_KEY, Plan } from "../plan/Plan";
 import { requestPlan } from "../plan/requests";
+import { lastPaste, REWRITTEN } from "./crontab";
 import { type Created, useProgress } from "./starts";
+import { TakenNames } from "./TakenNames";
 
 const BLANK = {
   text: "",
@@ -39,7 +43,7 @@ const SECTIONS: Record<string, string> = {
 const MAX_ROWS = 200;
 
 /** A crontab's rewritten lines need the CLI on the host. The next step has lines that do not. */
-const isRelevant = (note: string) => !note.startsWith("write instead:");
+const isRelevant = (note: string) => !note.startsWith(REWRITTEN);
 
 function requestOf(form: Form): ImportIn {
   const assignments = form.variables.split("\n").filter((line) => line.trim());
@@ -62,15 +66,18 @@ export function FileImport() {
   const element = useRef<HTMLFormElement>(null);
   const applying = useIsMutating({ mutationKey: APPLY_MUTATION_KEY }) > 0;
   const preview = useMutation({
-    mutationFn: async () => {
+    mutationFn: async (given: Form) => {
       // Parsed without loss, so that the numbers in a request's body keep their digits.
       const converted = parse(
-        await send("post", "/import:preview", { body: requestOf(form) }),
+        await send("post", "/import:preview", { body: requestOf(given) }),
       ) as ImportOut;
       const proposal = converted.imported.length
-        ? await requestPlan(converted.resources, namespace)
+        ? {
+            ...(await requestPlan(converted.resources, namespace)),
+            startsPaused: Boolean(converted.resources.jobs),
+          }
         : null;
-      return { converted, proposal };
+      return { converted, proposal, text: given.text };
     },
   });
   const errors = preview.error instanceof ApiError ? preview.error.fields : [];
@@ -97,7 +104,7 @@ export function FileImport() {
         inert={applying}
         onSubmit={(event) => {
           event.preventDefault();
-          preview.mutate();
+          preview.mutate(form);
         }}
       >
         <Section>
@@ -171,30 +178,68 @@ export function FileImport() {
         </div>
       </form>
       {preview.error && errors.length === 0 && <ErrorNote error={preview.error} />}
-      {preview.data && <Preview {...preview.data} />}
+      {preview.data && (
+        <Preview
+          {...preview.data}
+          onPrefix={(prefix) => {
+            set({ prefix });
+            preview.mutate({ ...form, prefix });
+          }}
+        />
+      )}
     </>
+  );
+}
+
+function mayBePaused(job: string): Promise<boolean> {
+  return fetchJson<JobOut>("GET", `/api/v1/jobs/${job}`).then(
+    ({ status }) => status === "paused",
+    () => true,
   );
 }
 
 function Preview({
   converted,
   proposal,
+  text,
+  onPrefix,
 }: {
+  text: string;
+  onPrefix: (prefix: string) => void;
   converted: ImportOut;
   proposal: Awaited<ReturnType<typeof requestPlan>> | null;
 }) {
   const { continueTo } = useProgress();
   const [partial, setPartial] = useState<Created>();
+  const [replaces, setReplaces] = useState(false);
+  // Also those that would stay unchanged: two hosts must not report to one monitor.
+  const taken = (proposal?.steps ?? [])
+    .filter(
+      (step) =>
+        step.action === "update" ||
+        step.error?.code === "other_source" ||
+        (step.action === "keep" && step.kind !== "credential"),
+    )
+    .map((step) => step.name);
   const top = useRef<HTMLDivElement>(null);
   useEffect(() => void top.current?.scrollIntoView({ block: "start" }), []);
-  const onApplied = (steps: readonly StepOut[]) => {
+  const onApplied = async (steps: readonly StepOut[]) => {
     const saved = (kind: string) =>
       steps.filter((step) => step.kind === kind && !step.error).map((step) => step.name);
     const jobs = saved("job");
     const paused = (converted.resources.jobs ?? [])
       .filter((job) => job.status === "paused" && jobs.includes(job.name as string))
       .map((job) => job.name as string);
-    const created = { jobs, paused, monitors: saved("monitor") };
+    const waiting: string[] = [];
+    for (const { kind, name, action, error } of steps) {
+      if (kind !== "job" || error || paused.includes(name)) continue;
+      // The job of an earlier paste may never have been started.
+      if (action === "create" || (await mayBePaused(name))) waiting.push(name);
+    }
+    lastPaste.id = randomUuid();
+    lastPaste.crontab =
+      converted.format === "crontab" ? { text, imported: converted.imported } : undefined;
+    const created = { jobs, paused, waiting, monitors: saved("monitor"), paste: lastPaste.id };
     // Errors stay on the page until the user has read them.
     if (!steps.some((step) => step.error)) continueTo("connect", created);
     else if (created.jobs.length + created.monitors.length > 0) setPartial(created);
@@ -202,7 +247,18 @@ function Preview({
   return (
     <div ref={top} className="grid start-preview">
       <Conversion converted={converted} />
-      {proposal && <Plan proposal={proposal} onApplied={onApplied} />}
+      {taken.length > 0 && !replaces ? (
+        <TakenNames names={taken} onPrefix={onPrefix} onReplace={() => setReplaces(true)} />
+      ) : (
+        proposal && <Plan proposal={proposal} onApplied={onApplied} />
+      )}
+      {replaces && proposal?.steps.every((step) => step.action === "keep") && (
+        <div className="start-actions">
+          <Button size="sm" onClick={() => onApplied(proposal.steps)}>
+            Continue
+          </Button>
+        </div>
+      )}
       {partial && (
         <div className="start-actions">
           <Button size="sm" onClick={() => continueTo("connect", partial)}>

@@ -1,4 +1,5 @@
 import { useLocation, useNavigate, useParams } from "react-router";
+import { count } from "../lib/text";
 
 /** The three ways to begin. The first step is at `/start/NAME`, and the others are below it. */
 export const STARTS = {
@@ -24,8 +25,13 @@ export type StartName = keyof typeof STARTS;
 /** The names of what the first step has created. */
 export interface Created {
   jobs?: string[];
-  /** Those of `jobs` that were imported as paused. */
+  /** Those of `jobs` that need a check before they run. */
   paused?: string[];
+  /** Those that are paused until the old scheduler has stopped, and how many were started. */
+  waiting?: string[];
+  started?: number;
+  /** The id of the paste. */
+  paste?: string;
   monitors?: string[];
   source?: string;
 }
@@ -53,4 +59,13 @@ export function destinationOf({ jobs = [], monitors = [], source }: Created) {
   if (source || (monitors.length && !jobs.length))
     return { to: "/monitors", label: "Open monitors" };
   return { to: "/", label: "Open the overview" };
+}
+
+const MAX_NAMED = 10;
+
+export function listOf(names: readonly string[]): string {
+  const listed = names.slice(0, MAX_NAMED).join(", ");
+  return names.length > MAX_NAMED
+    ? `${listed} and ${count(names.length - MAX_NAMED, "other")}`
+    : listed;
 }

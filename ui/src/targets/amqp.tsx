@@ -19,6 +19,7 @@ interface AmqpForm extends MessageForm, Pick<HttpForm, "auth"> {
 export const amqp: TargetKind<AmqpForm> = {
   label: "RabbitMQ",
   placeholders: true,
+  mayTimeOut: true,
   summary: (target) => `Publishes to ${target.exchange ?? target.routing_key} at ${target.amqp}`,
   toForm: (target, exact) => ({
     ...messageForm(target, exact),

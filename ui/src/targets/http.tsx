@@ -24,6 +24,7 @@ export interface HttpForm extends MessageForm, KeywordForm, AccessForm {
 export const http: TargetKind<HttpForm> = {
   label: "HTTP",
   placeholders: true,
+  mayTimeOut: true,
   summary: (target) => `${target.method} ${target.url}`,
   Fields,
   toForm(target, exact) {

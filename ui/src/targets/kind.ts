@@ -16,6 +16,8 @@ export interface TargetKind<F> {
   placeholders?: boolean;
   /** Why the target cannot be tested before the job is saved, if it cannot. */
   testCallUnavailable?: string;
+  /** Whether a call can time out although it has arrived. */
+  mayTimeOut?: boolean;
   /** Whether the job's success status codes do not apply. */
   ignoresStatusCodes?: boolean;
   /** A remark to append to the number of attempts, depending on the job's `retry.on`. */

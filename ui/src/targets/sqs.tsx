@@ -24,6 +24,7 @@ function withBody(form: SqsForm): SqsForm {
 export const sqs: TargetKind<SqsForm> = {
   label: "SQS",
   placeholders: true,
+  mayTimeOut: true,
   summary: (target) => `Sends a message to ${target.sqs}`,
   toForm: (target, exact) => ({
     ...messageForm(target, exact),

@@ -303,16 +303,17 @@ class SettingOut(TypedDict):
     name: str
     about: Annotated[str, Field(description="What the setting is and where to find its value.")]
     form: Annotated[
-        Literal["text", "id", "url", "number", "switch", "choice", "texts", "headers"],
+        Literal["text", "id", "url", "number", "switch", "choice", "texts", "headers", "template"],
         Field(
             description="`id`: a text or a whole number; `texts`: a list; `headers`: an object of "
-            "names and values."
+            "names and values; `template`: lines with placeholders."
         ),
     ]
     required: bool
     secret: Annotated[bool, Field(description="A secret value: returned as `***`.")]
     default: Any
     example: str | None
+    section: NotRequired[Annotated[str, Field(description="Groups settings that few need.")]]
     choices: NotRequired[list[str]]
     lowest: NotRequired[int]
     highest: NotRequired[int]

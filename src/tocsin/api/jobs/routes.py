@@ -35,6 +35,7 @@ from tocsin.api.jobs.responses import batch_response, job_response
 from tocsin.api.jobs.schemas import JobBatchOut, JobOut, JobPage
 from tocsin.api.jobs.stream import MAX_STREAMS, MAX_STREAMS_PER_KEY, JobStreamResponse
 from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
+from tocsin.domain.access.audit import ANONYMOUS
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
@@ -70,6 +71,19 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return await job_response(
             context, request, view, status, headers, warning=warnings.get(view.job.id)
         )
+
+    async def edited_response(request: Request, view: JobView) -> Response:
+        scope = get_caller_scope(request)
+        # A program stores its own jobs with PUT, through an API that needs no key.
+        if request.method != "PUT" or scope.actor != ANONYMOUS:
+            owners = context.services.owners.with_scope(scope)
+            if program := await owners.find_program(view.job):
+                warn(
+                    request,
+                    f"the program '{program}' declares this job, and its next start undoes this "
+                    "edit; change @scheduled in its code",
+                )
+        return await checked_response(request, view)
 
     @app.post(
         PREFIX,
@@ -199,7 +213,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         if saved.created:
             headers = {"Location": f"{PREFIX}/{saved.view.job.id}"}
             return await checked_response(request, saved.view, 201, headers)
-        return await checked_response(request, saved.view)
+        return await edited_response(request, saved.view)
 
     @app.patch(
         f"{PREFIX}/{{ref}}",
@@ -215,7 +229,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         match = parse_if_match(request)
         data = await read_json(request, limits.body)
         _warn_of_echoed_fields(request, [data])
-        return await checked_response(request, await scoped(request).patch(ref, data, match=match))
+        return await edited_response(request, await scoped(request).patch(ref, data, match=match))
 
     @app.delete(
         f"{PREFIX}/{{ref}}",

@@ -14,15 +14,12 @@ from tocsin.api.http.workers import respond_from_worker
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.instant import Millis
-from tocsin.domain.resources.import_source import PIPE, PREFIX_PATTERN
+from tocsin.domain.resources.import_source import PASTED, PREFIX_PATTERN
 from tocsin.domain.schedule.zone_hints import check_zone
 from tocsin.services.common.validation import validate_input
 from tocsin.services.workers.workspace import Workspace
 
 EXAMPLE = {"text": "15 4 * * * /opt/backup.sh", "timezone": "Europe/Berlin"}
-
-_SOURCE = f"pasted text{PIPE}"
-"""Like piped input, pasted text has no path that would distinguish two files."""
 
 
 @with_config(ConfigDict(extra="forbid", strict=True))
@@ -108,7 +105,7 @@ def _convert(body: ImportIn, now: Millis) -> ImportOut:
         prefix=body.get("prefix", ""),
         # Detection would consult the accounts of the server, which is not the crontab's host.
         user_column=body.get("user_column", False),
-        source=_SOURCE,
+        source=PASTED,
     )
     warnings: list[str] = []
 
@@ -144,5 +141,5 @@ def _convert(body: ImportIn, now: Millis) -> ImportOut:
         if isinstance(entry, SkippedEntry):
             converted["skipped"].append({"location": entry.location, "reason": entry.reason})
         else:
-            add(entry.kind, entry.record_source(_SOURCE), entry.location, list(entry.comments))
+            add(entry.kind, entry.record_source(PASTED), entry.location, list(entry.comments))
     return converted

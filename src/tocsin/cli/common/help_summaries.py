@@ -33,7 +33,7 @@ _MONITOR_OPTIONS = "--cron --every --timezone --grace --longest-run --failures -
 SUMMARIES: Mapping[str, Summary] = {
     "": Summary(
         shown="serve login status jobs executions monitors exec incidents channels runners apply "
-        "import doctor",
+        "import people doctor",
         examples=(
             "tocsin serve --demo",
             "tocsin jobs create ping --every 30s --url https://example.com/hook",

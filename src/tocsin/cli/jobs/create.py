@@ -29,8 +29,9 @@ from tocsin.cli.common.parameters import (
     WhenClosed,
     complete_choices,
 )
+from tocsin.cli.display.output import print_line
 from tocsin.cli.jobs.definition import OPTIONS, build_job_definition
-from tocsin.cli.jobs.details import print_confirmation
+from tocsin.cli.jobs.details import describe_repeats, print_confirmation
 from tocsin.cli.remote.api import call_api
 from tocsin.cli.remote.completion import complete_runner_labels
 from tocsin.cli.remote.errors import errors_with_option_names
@@ -372,3 +373,5 @@ def create(
     with errors_with_option_names(OPTIONS):
         job = call_api(server, "POST", "/jobs", body=definition, headers=headers)
     print_confirmation("created", job, as_json=as_json)
+    if not as_json:
+        print_line(describe_repeats(job))

@@ -124,6 +124,10 @@ class Subject:
     """The ids of the jobs and monitors that hold up a job's run, or of a monitor's parent."""
     open_periods: int = 0
     """In a message about a job's recovery: its periods that remain open or uncertain."""
+    last_success_at: Millis | None = None
+    """Set in a message about a missed run."""
+    timezone: str | None = None
+    """That of its schedule, unless that is UTC, which is also what a schedule without one has."""
 
     @property
     def paused_by_rule(self) -> bool:

@@ -9,7 +9,7 @@ from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RunLimits
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import as_subject
 from tocsin.domain.duration import format_duration
-from tocsin.domain.executions.model import Attempt, Execution, Reason, TriggerKind
+from tocsin.domain.executions.model import Attempt, ErrorKind, Execution, Reason, TriggerKind
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, Overlap
 from tocsin.domain.monitors.due_times import run_time_limit
@@ -19,6 +19,8 @@ from tocsin.domain.stats.counters import lateness
 from tocsin.domain.targets.description import AttemptDescription, one_line_cause
 
 MAX_ERROR = 500
+
+_PROXY_TIMEOUTS = frozenset({504, 524})
 
 EXPLANATIONS: Mapping[Reason | None, str] = {
     Reason.REPLACED: "replaced by the next run before it succeeded",
@@ -47,8 +49,10 @@ def failure_signal(execution: Execution, *, count: int, since: Millis) -> Signal
     )
 
 
-def describe_signal(signal: Signal, attempt: Attempt, described: AttemptDescription) -> Signal:
-    """Add the host, cause, output and grouping key of the attempt that a signal is about."""
+def describe_signal(
+    signal: Signal, run: Execution, attempt: Attempt, described: AttemptDescription
+) -> Signal:
+    """Add the host, cause, output, hint and grouping key of the attempt that a signal is about."""
     error = signal.error
     if signal.attempt is not None and described.cause is not None:
         # What follows the attempt's error says why the run is still overdue.
@@ -60,6 +64,34 @@ def describe_signal(signal: Signal, attempt: Attempt, described: AttemptDescript
         output=described.excerpt(),
         from_worker=described.output_is_end,
         cause=described.grouping_key or signal.cause,
+        hint=_explain_timeouts(run) or signal.hint,
+    )
+
+
+def _explain_timeouts(run: Execution) -> str | None:
+    """Say what a run's timeouts mean, if its target may have received those calls."""
+    calls = [
+        attempt
+        for attempt in run.attempts
+        # After a 202, and without a request, a timeout is about a worker's reports.
+        if attempt.timings and attempt.sent and attempt.http_status != 202
+        if attempt.http_status or attempt.error_kind is ErrorKind.TIMEOUT
+    ]
+    own = sum(call.error_kind is ErrorKind.TIMEOUT for call in calls)
+    timeouts = sum(
+        call.error_kind is ErrorKind.TIMEOUT or call.http_status in _PROXY_TIMEOUTS
+        for call in calls
+    )
+    if not timeouts:
+        return None
+    whose, condition = ("job's", "timeout") if own else ("proxy's", "5xx")
+    remedy = f"If it needs longer, raise the {whose} timeout."
+    if len(calls) == 1:
+        return f"The target was called once, and that call may have worked. {remedy}"
+    which = "each call" if timeouts == len(calls) else f"the {timeouts} that timed out"
+    return (
+        f"The target was called {len(calls)} times, and {which} may have worked. {remedy} "
+        f"If a repeat is not safe, remove {condition} from the job's retry conditions (retry.on)."
     )
 
 

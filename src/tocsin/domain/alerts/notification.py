@@ -74,7 +74,7 @@ class Notification:
     public_url: str = ""
     """The address of the web UI, for links to other pages."""
     timezone: str = "UTC"
-    """The time zone in which the message shows times."""
+    """The time zone of the message's times, unless its subjects have their own."""
     notified: bool = False
     """Whether the channel was already notified of this incident."""
     reference: str | None = None

@@ -9,6 +9,7 @@ from tocsin.domain.executions.model import fire_time_from_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 
 MAX_DETAIL = 500
@@ -34,6 +35,7 @@ class SubjectInfo:
     host: str | None = None
     target: str | None = None
     description: str = ""
+    timezone: str | None = None
     one_off: bool = False
     reopen_within: Millis = REOPEN_WITHIN
     reopen_quiet: Millis = REOPEN_QUIET
@@ -99,6 +101,7 @@ class SubjectInfo:
             mention=self.mention,
             links=self.links,
             tags=self.tags,
+            timezone=self.timezone,
         )
 
 
@@ -119,6 +122,7 @@ def job_info(job: Job) -> SubjectInfo | None:
         links=spec.links,
         host=spec.target.host,
         target=mask_credentials(spec.target.label)[:MAX_DETAIL] or None,
+        timezone=_own_zone(spec.schedule),
         one_off=spec.schedule.is_once,
         edited_at=job.updated_at if job.updated_at > job.created_at else None,
         stopped_at=(job.paused_at or job.updated_at) if stopped else None,
@@ -142,9 +146,14 @@ def monitor_info(monitor: Monitor, parent: str | None) -> SubjectInfo:
         parent=parent,
         reopen_within=REOPEN_WITHIN if spec.reopen_within is None else spec.reopen_within,
         reopen_quiet=REOPEN_QUIET if spec.reopen_quiet is None else spec.reopen_quiet,
+        timezone=_own_zone(spec.schedule),
         one_off=spec.schedule is not None and spec.schedule.is_once,
         edited_at=monitor.updated_at if monitor.updated_at > monitor.created_at else None,
     )
+
+
+def _own_zone(schedule: Schedule | None) -> str | None:
+    return None if schedule is None or schedule.timezone == "UTC" else schedule.timezone
 
 
 def as_subject(owner: Job | Monitor) -> Subject:

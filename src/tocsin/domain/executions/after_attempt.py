@@ -57,7 +57,9 @@ def settle_attempt(
     if attempt.error_kind is None:
         attempts = (*execution.attempts, attempt)
         return close_execution(execution, _SUCCEEDED, None, now, attempts=attempts)
-    if spec.delivery is DeliveryMode.AT_MOST_ONCE and not request_written:
+    if not request_written and (
+        spec.delivery is DeliveryMode.AT_MOST_ONCE or attempt.error_kind is ErrorKind.TIMEOUT
+    ):
         attempt = replace(attempt, sent=False)
     attempts = _shorten_old_responses((*execution.attempts, attempt))
     if attempt.error_kind is ErrorKind.CANCELLED:

@@ -156,7 +156,7 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     started: bool = True
     """False if no runner started the command; ``started_at`` is then when the wait began."""
     sent: bool = True
-    """False if an ``at_most_once`` call failed before any of it was written."""
+    """False if a call timed out, or an ``at_most_once`` call failed, before any was written."""
 
 
 class Execution(Value, frozen=True, kw_only=True, gc=False):

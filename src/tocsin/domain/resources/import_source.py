@@ -9,6 +9,9 @@ SOURCE_KEY = "imported_from"
 PIPE = " (pipe)"
 """Ends the source of piped input, which different files can share."""
 
+PASTED = f"pasted text{PIPE}"
+"""Like piped input, pasted text has no path that would distinguish two files."""
+
 PREFIX_PATTERN = r"[a-z0-9][a-z0-9._-]{0,39}"
 """The prefix that keeps the names of one imported file apart from those of another."""
 

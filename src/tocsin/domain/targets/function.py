@@ -8,9 +8,11 @@ from typing_extensions import override
 
 from tocsin.domain.executions.model import Attempt, ErrorKind
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription, fingerprint
 from tocsin.domain.targets.http import HttpTarget
+from tocsin.domain.value import Json
 
 ORIGIN = "http://127.0.0.1"
 """The dummy origin of requests to an embedded program's routes. Nothing connects to it."""
@@ -31,6 +33,8 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
     """The function's full name, ``PROGRAM/NAME``."""
     request: HttpTarget
     """The request that a route receives. A plain function receives only its body."""
+    arguments: Mapping[str, Json] | None = None
+    """The keyword arguments of a plain function. They have no placeholders."""
 
     @property
     def path(self) -> str:
@@ -40,6 +44,8 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
     @override
     def to_json(self) -> dict[str, Any]:
         data = {"function": self.function, "path": self.path, **self.request.to_json()}
+        if self.arguments:
+            data["arguments"] = self.arguments
         unused = {"url", "redirects", *(() if self.path else ("path", "method", "headers"))}
         return {name: value for name, value in data.items() if name not in unused}
 
@@ -47,7 +53,11 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
     @override
     def from_json(cls, data: Mapping[str, Any]) -> Self:
         defaults = HttpTarget(url=ORIGIN + data.get("path", "")).to_json()
-        return cls(function=data["function"], request=HttpTarget.from_json({**defaults, **data}))
+        return cls(
+            function=data["function"],
+            request=HttpTarget.from_json({**defaults, **data}),
+            arguments=data.get("arguments"),
+        )
 
     @property
     @override
@@ -79,6 +89,8 @@ class FunctionTarget(Target, frozen=True, kw_only=True):
     def redact(cls, data: Mapping[str, Any]) -> dict[str, Any]:
         redacted = HttpTarget.redact({**data, "url": ORIGIN + data.get("path", "")})
         path = redacted.pop("url").removeprefix(ORIGIN)
+        if "arguments" in data:
+            redacted["arguments"] = mask_sensitive(data["arguments"])
         return redacted | ({"path": path} if "path" in data else {})
 
     @override

@@ -10,7 +10,7 @@ from typing import Protocol
 import structlog
 
 from tocsin.domain.alerts.due_notifications import MessagePriority, has_severity_risen, retry_delay
-from tocsin.domain.alerts.incident import Incident, SubjectKind
+from tocsin.domain.alerts.incident import Incident, SubjectKind, Trouble
 from tocsin.domain.alerts.incident_digest import sort_rarest_first, summarize_incidents
 from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
@@ -20,7 +20,14 @@ from tocsin.domain.periods.listing import count_open_periods
 from tocsin.domain.ui_links import page_url
 from tocsin.engine.clock import Clock
 from tocsin.engine.notifier_port import NotificationError, Notifier
-from tocsin.store.port import JobStore, OutboxStore, PeriodStore
+from tocsin.store.port import (
+    ExecutionQuery,
+    ExecutionStore,
+    JobStore,
+    MonitorDefinitionStore,
+    OutboxStore,
+    PeriodStore,
+)
 from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery
 from tocsin.store.port.maintenance import PendingWork
 from tocsin.store.port.outbox import Message, MessagePart, QueuedOutput, QueuedSummary
@@ -43,7 +50,13 @@ _DIGEST_TYPES: dict[MessagePriority | None, NotificationType] = {
 }
 
 
-class _Store(JobStore, OutboxStore, PeriodStore, Protocol): ...
+MAX_LAST_SUCCESSES = 3
+"""For how many missed jobs and monitors a message gives the last success."""
+
+
+class _Store(
+    ExecutionStore, JobStore, MonitorDefinitionStore, OutboxStore, PeriodStore, Protocol
+): ...
 
 
 @dataclass(slots=True)
@@ -118,9 +131,8 @@ class Outbox:
             notification = self._build_reliability_digest(message.namespace, message.summary)
         else:
             notification = self._build_incident_digest(message)
-        notification = replace(
-            notification, incident=await self._add_open_periods(notification.incident)
-        )
+        incident = await self._add_open_periods(notification.incident)
+        notification = replace(notification, incident=await self._add_last_successes(incident))
         started = self._clock.monotonic()
         result = await self._notify_channel(message, notification)
         delivery = Delivery(
@@ -174,6 +186,27 @@ class Outbox:
         subjects = (
             replace(subject, open_periods=counts.get(subject.id, 0))
             for subject in incident.subjects
+        )
+        return replace(incident, subjects=tuple(subjects))
+
+    async def _add_last_successes(self, incident: Incident) -> Incident:
+        """Find when missed subjects last succeeded. The message is sent even if that fails."""
+        missed = [subject for subject in incident.down if subject.trouble is Trouble.MISSED]
+        found: dict[str, Millis | None] = {}
+        try:
+            for subject in missed[:MAX_LAST_SUCCESSES]:
+                if subject.kind is SubjectKind.JOB:
+                    query = ExecutionQuery.last_success(
+                        incident.namespace, subject.id, subject.since
+                    )
+                    for run in (await self._store.list_executions(query)).items:
+                        found[subject.id] = run.finished_at
+                elif monitor := await self._store.find_monitor(incident.namespace, subject.id):
+                    found[subject.id] = monitor.state.succeeded_at
+        except StoreError as error:
+            log.warning("alert.last_success_not_found", incident=incident.number, error=str(error))
+        subjects = (
+            replace(subject, last_success_at=found.get(subject.id)) for subject in incident.subjects
         )
         return replace(incident, subjects=tuple(subjects))
 

@@ -4,19 +4,20 @@ import inspect
 import json
 import logging
 import re
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass
 from hashlib import sha256
 from typing import Any, TypeVar, Unpack, cast
 
-from fastapi import params, routing
+from fastapi import Request, params, routing
 from pydantic.fields import FieldInfo
 
 from tocsin.client.definitions import JobFields, job_of
 from tocsin.client.logins import is_this_machine
 from tocsin.client.reporting import REWRAP_HOOKS, embedded_clients
 from tocsin.domain.targets.function import function_capability
+from tocsin.node.embedded.defaults import apply_defaults
 from tocsin.services.common.ids import is_name
 from tocsin.services.jobs.targets.function import ROUTE_FIELDS
 
@@ -102,7 +103,8 @@ class Program:
     Raises ``TypeError`` if a declaration is invalid.
     """
 
-    def __init__(self, name: str, app: Any, address: str | None) -> None:
+    def __init__(self, name: str, app: Any, address: str | None, defaults: dict[str, Any]) -> None:
+        self._defaults = defaults
         self.name, self.app, self._address = name, app, address
         self.legacy_url = f"http://{name}.invalid/"
         """The prefix of the URLs that version 0.1.0 stored for functions and routes."""
@@ -133,7 +135,12 @@ class Program:
         )
 
     def _build_job_definition(self, name: str, declaration: JobDeclaration) -> dict[str, Any]:
-        job = job_of(declaration.fields)
+        job = apply_defaults(job_of(declaration.fields), self._defaults)
+        if (
+            job.get("delivery") == "at_most_once"
+            and (job.get("retry") or {}).get("max_attempts", 1) > 1
+        ):
+            log.warning('%s is retried after an exception only with delivery="at_least_once"', name)
         target = job.setdefault("target", {})
         for path, route in _iter_routes(self.app):
             if inspect.unwrap(route.endpoint) is inspect.unwrap(declaration.function):
@@ -144,7 +151,7 @@ class Program:
                 target.setdefault("url", path)
         function, unused = f"{self.name}/{name}", ["redirects"]
         if "url" not in target:
-            _require_callable(name, declaration.function, job.get("params") or ())
+            _require_callable(name, declaration.function, job)
             self.functions[function] = declaration.function
             unused += ROUTE_FIELDS
         elif not target["url"].startswith("/"):
@@ -176,12 +183,18 @@ def _iter_routes(app: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
             yield path, route
 
 
-def _require_callable(name: str, function: Callable[..., Any], job_params: Collection[str]) -> None:
+def _require_callable(name: str, function: Callable[..., Any], job: dict[str, Any]) -> None:
     if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
         raise TypeError(f"{name} is a generator, which does nothing when it is called")
+    given = {"call", *(job.get("params") or ()), *(job["target"].get("arguments") or ())}
+    # `run_later` supplies the arguments of a function that has no schedule.
+    is_scheduled = not job.get("schedule", {}).get("on_demand") or job.get("after")
     for one in inspect.signature(function).parameters.values():
-        lacks = one.default is one.empty or isinstance(one.default, params.Depends | FieldInfo)
-        is_given = one.name == "call" or one.name in job_params
+        is_of_route = (
+            isinstance(one.default, params.Depends | FieldInfo) or one.annotation is Request
+        )
+        lacks = is_of_route or (one.default is one.empty and is_scheduled)
+        is_given = one.name in given
         if lacks and not is_given and one.kind not in {one.VAR_KEYWORD, one.VAR_POSITIONAL}:
             raise TypeError(
                 f"{name} needs the argument {one.name}; a function takes only `call` and the job's "

@@ -5,6 +5,7 @@ import inspect
 import json
 import traceback
 from collections.abc import Awaitable, Callable, Mapping
+from copy import deepcopy
 from datetime import UTC, datetime
 from functools import partial
 from typing import Any
@@ -137,7 +138,9 @@ class FunctionExecutor(Executor):
             if target.path or function is None:
                 error = f"this process does not have {target.path or target.function}"
                 return Outcome(error_kind=ErrorKind.CONNECTION, error=error, started=False)
-            returned = await self._invoker.run(_bind_call_argument(function, claim, body))
+            returned = await self._invoker.run(
+                _bind_call_argument(function, claim, body, target.arguments or {})
+            )
         except CannotSign as error:
             return Outcome(error_kind=ErrorKind.PROTOCOL, error=str(error), started=False)
         except FunctionError as raised:
@@ -197,12 +200,13 @@ def _encode_return_value(value: object) -> bytes:
 
 
 def _bind_call_argument(
-    function: Callable[..., Any], claim: Claim, body: bytes
+    function: Callable[..., Any], claim: Claim, body: bytes, given: Mapping[str, Json]
 ) -> Callable[[], Any]:
-    """Pass a function those of `call` and the job's parameters that it has arguments for."""
+    """Pass a function the given arguments, and those of `call` and the parameters that it takes."""
     execution, accepted = claim.execution, inspect.signature(function).parameters
     params = with_defaults(claim.job.spec.params, (execution.context or NO_CONTEXT).params)
     arguments: dict[str, object] = {name: params[name] for name in params if name in accepted}
+    arguments |= deepcopy(given)  # The job is cached, and the function may change a list.
     if "call" not in accepted:
         return partial(function, **arguments) if arguments else function
     call = Received(

@@ -20,6 +20,7 @@ from starlette.types import ASGIApp
 
 from tocsin.api.http.interpreter_tuning import disable_batch_tuning
 from tocsin.client import AsyncClient, Client, TocsinError
+from tocsin.client.definitions import JobFields
 from tocsin.client.found import find_server
 from tocsin.client.reporting import embedded_clients
 from tocsin.client.tls import create_context
@@ -28,6 +29,7 @@ from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.node import databases
 from tocsin.node.embedded import host_process
 from tocsin.node.embedded.declared import Program, declared
+from tocsin.node.embedded.defaults import read_defaults
 from tocsin.node.embedded.invoke import FunctionInvoker, in_function
 from tocsin.node.embedded.logs import forward_to_logging
 from tocsin.node.embedded.runtime import running_node
@@ -49,7 +51,8 @@ class Node:
     ``settings`` are those of ``tocsin serve``; without ``port`` a free one is used. At its start
     the node stores the jobs declared with ``scheduled``, under the name of the ``program``. Routes
     are looked up in ``app``, and called at ``address`` if that is given. Signals, logging and
-    garbage collection are left to the program.
+    garbage collection are left to the program. ``defaults``, such as ``APSCHEDULER_DEFAULTS``,
+    fill in the fields that a declaration omits.
     """
 
     url: str
@@ -66,6 +69,7 @@ class Node:
         address: str | None = None,
         program: str = "program",
         port: int = 0,
+        defaults: JobFields | None = None,
         **settings: Any,
     ) -> None:
         if not re.fullmatch(r"[a-z0-9][a-z0-9-]{0,62}", program):
@@ -75,13 +79,15 @@ class Node:
             raise ValueError("a node of a replicated cluster cannot be embedded: use tocsin serve")
         self._app, self._program = app, program
         self._address = find_server(address) if address else None
+        self._defaults = read_defaults(defaults or {})
         self._stack = AsyncExitStack()
         self._host: _LoopThread[Node] | None = None
         self._clients_only = False
 
     async def __aenter__(self) -> Self:
         _check_host_process()
-        settings, program = self._settings, Program(self._program, self._app, self._address)
+        settings = self._settings
+        program = Program(self._program, self._app, self._address, self._defaults)
         has_key = settings.secret_key or settings.secret_key_file
         if (
             program.has_routes

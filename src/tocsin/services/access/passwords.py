@@ -9,6 +9,7 @@ from tocsin.domain.access.keys import KeyStatus, secret_hash
 from tocsin.domain.access.people import Person, may_manage, normalize_email
 from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound, RateLimitExceeded
+from tocsin.domain.formats import PEOPLE
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.services.access.authentication import SignInService
 from tocsin.services.access.directory import Directory
@@ -19,7 +20,6 @@ from tocsin.services.access.people_schemas import (
     PasswordSignInIn,
     SetPasswordIn,
 )
-from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import validate_input
 
 WINDOW: Millis = 15 * MINUTE
@@ -59,7 +59,10 @@ class PasswordService:
         """Return ``None`` for a wrong address or password, after the same work for both."""
         fields = validate_input(PasswordSignInIn, data)
         self.sessions.require_passwords()
-        await require_format(self._store, "person", {})
+        if (
+            await self._store.stored_format() < PEOPLE.format
+        ):  # No account exists during the upgrade.
+            return None
         account = await self._verify(normalize_email(fields["email"]), fields["password"], client)
         return (
             await self.sessions.create_account_session(account, client.address) if account else None

@@ -20,6 +20,14 @@ _LOOKS_LIKE_REFERENCE = re.compile(r"\{\{\s*secrets?\.", re.IGNORECASE)
 _WORD_START = re.compile(r"(?<![^\W_])(?!https?\b)[^\W_]{3}")
 
 
+class FilledText(str):
+    """A text with its secrets filled in. It keeps both apart, for a setting that escapes them."""
+
+    __slots__ = ("secrets", "written")
+    written: str
+    secrets: Mapping[str, str]
+
+
 @dataclass(frozen=True, slots=True, repr=False)
 class ChannelSecrets:
     """A channel's settings as written, which may refer to secrets."""
@@ -81,8 +89,12 @@ class ChannelSecrets:
         """Return the settings with the given secrets filled in."""
 
         def fill(value: Json) -> Json:
-            if isinstance(value, str):
-                return SECRET_REFERENCE.sub(lambda found: values.get(found[1], found[0]), value)
+            if isinstance(value, str) and SECRET_REFERENCE.search(value):
+                text = FilledText(
+                    SECRET_REFERENCE.sub(lambda found: values.get(found[1], found[0]), value)
+                )
+                text.written, text.secrets = value, values
+                return text
             if isinstance(value, dict):
                 return {key: fill(item) for key, item in value.items()}
             return list(map(fill, value)) if isinstance(value, list) else value

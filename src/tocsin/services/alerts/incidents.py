@@ -12,7 +12,6 @@ from tocsin.domain.alerts.incident_state import IncidentState
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.components.tracking import OpenProblem
 from tocsin.domain.errors import Conflict, Forbidden, NotFound
-from tocsin.domain.executions.model import State
 from tocsin.domain.instant import Millis
 from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.store.port import (
@@ -126,13 +125,7 @@ class IncidentService(AuditedService[_Store]):
         found = {}
         for subject in down:
             if job := jobs.get(subject.id):
-                query = ExecutionQuery(
-                    namespace=namespace,
-                    job_id=job.id,
-                    states=(State.SUCCEEDED,),
-                    until=subject.since,
-                    limit=1,
-                )
+                query = ExecutionQuery.last_success(namespace, job.id, subject.since)
                 last = (await self._store.list_executions(query)).items
                 found[job.id] = SubjectHistory(
                     last_success_at=last[0].finished_at if last else None, updated_at=job.updated_at

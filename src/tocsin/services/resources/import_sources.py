@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from tocsin.domain.errors import Conflict
-from tocsin.domain.resources.import_source import PIPE, read_source
+from tocsin.domain.resources.import_source import PASTED, PIPE, read_source
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.services.resources.handlers import Handlers
 from tocsin.services.resources.steps import Resource, Step, StepAction
@@ -34,6 +34,8 @@ async def find_replacing_steps(
                 f"was imported from {before}, and this one is from {source}; {_KEEP_BOTH}. "
                 f"If it is the same file, import with --source '{before}'"
             )
+        elif before == PASTED:
+            step.warning = step.warning or "replaces an earlier paste; a name prefix keeps both"
         elif before and source.endswith(PIPE):
             step.warning = step.warning or (
                 "replaces an earlier import from a pipe, which may have been another file; "

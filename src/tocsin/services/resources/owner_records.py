@@ -6,7 +6,9 @@ import orjson
 from pydantic import Field, with_config
 from typing_extensions import TypedDict, override
 
+from tocsin.domain.jobs.model import Job
 from tocsin.domain.resources.kinds import SECTIONS
+from tocsin.domain.targets.function import FunctionTarget
 from tocsin.services.common.documents import READ_ONLY, DocumentContent, DocumentService
 from tocsin.services.common.validation import STRICT, validate_input
 from tocsin.store.port.documents import Document, DocumentKind, EncodedJson
@@ -34,6 +36,17 @@ class OwnerService(DocumentService):
     """Stores which resources belong to each owner (a set of applied files, or a program)."""
 
     kind = DocumentKind.OWNER
+
+    async def find_program(self, job: Job) -> str | None:
+        """Return the program that declares a function's job, and stores it again at each start."""
+        if not isinstance(target := job.spec.target, FunctionTarget):
+            return None
+        program = target.function.partition("/")[0]
+        record = await self.find(f"program.{program}")
+        match record.data["owns"] if record else None:
+            case {"jobs": dict(jobs)} if job.id in jobs.values():
+                return program
+        return None
 
     @override
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:

@@ -102,6 +102,8 @@ def describe_signals(conn: Connection, cache: JobCache, signals: Sequence[Signal
             return signal
         if (attempt := describer.find_attempt(run, signal.attempt)) is None:
             return signal
-        return describe_signal(signal, attempt, describer.describe(run, attempt, with_output=True))
+        return describe_signal(
+            signal, run, attempt, describer.describe(run, attempt, with_output=True)
+        )
 
     return [describe(one) for one in signals]

@@ -1,0 +1,88 @@
+import { Button } from "@mantine/core";
+import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
+import { fetchJson } from "../api/client";
+import { queryKeys } from "../api/queries";
+import type { MonitorOut } from "../api/schema";
+import { applyToEach } from "../components/applyToEach";
+import { Code } from "../components/Code";
+import { Loading } from "../components/Loading";
+import { Panel } from "../components/Panel";
+import { count } from "../lib/text";
+import { finishCrontab, type PastedCrontab } from "./crontab";
+import { StepStatus } from "./StepPage";
+import { listOf, useProgress } from "./starts";
+
+/** The pasted crontab as it should be from now on. */
+export function FinishedCrontab({ crontab }: { crontab: PastedCrontab }) {
+  const { jobs = [], paused = [], monitors = [] } = useProgress().created;
+  const pingUrls = useQuery({
+    queryKey: ["ping-urls", monitors],
+    queryFn: async () => {
+      const urls = new Map<string, string>();
+      for (const name of monitors) {
+        const { ping_url } = await fetchJson<MonitorOut>("GET", `/api/v1/monitors/${name}`);
+        if (ping_url) urls.set(name, ping_url);
+      }
+      return urls;
+    },
+  });
+  if (!pingUrls.data) return <Loading query={pingUrls} />;
+  const moved = jobs.filter((name) => !paused.includes(name));
+  return (
+    <Panel title="Replace your crontab">
+      <p className="dim" style={{ margin: "0 0 10px" }}>
+        Put this in place of what you pasted, such as with <code>crontab -e</code>. The lines that
+        Tocsin takes over are comments, and monitored commands report with curl.
+      </p>
+      <Code
+        wrap
+        text={finishCrontab(crontab, moved, pingUrls.data)}
+        label="New crontab"
+        maxHeight={460}
+      />
+    </Panel>
+  );
+}
+
+/** Resumes the imported jobs once the user confirms that nothing else runs them. */
+export function StartJobs() {
+  const client = useQueryClient();
+  const { created, continueTo } = useProgress();
+  const { waiting = [], started = 0 } = created;
+  const start = useMutation({
+    mutationFn: () =>
+      applyToEach(
+        waiting.map((name) => ({ name })),
+        { noun: "job", progress: "Starting", past: "started" },
+        ({ name }) => fetchJson("POST", `/api/v1/jobs/${name}/resume`),
+      ),
+    onSettled: () => void client.invalidateQueries({ queryKey: [queryKeys.jobs] }),
+  });
+  const onSuccess = (done: { name: string }[]) =>
+    continueTo("connect", {
+      ...created,
+      waiting: waiting.filter((name) => !done.some((job) => job.name === name)),
+      started: started + done.length,
+    });
+  if (waiting.length === 0) {
+    return started > 0 && <StepStatus done>Tocsin now runs {count(started, "job")}.</StepStatus>;
+  }
+  return (
+    <div className="note warn">
+      <div className="grid wrap" style={{ justifyItems: "start" }}>
+        <div>
+          <strong>Disable {count(waiting.length, "job")} in your old scheduler:</strong>{" "}
+          {listOf(waiting)}. Until you confirm that it has stopped, they stay paused here, so that
+          nothing runs twice.
+        </div>
+        <Button
+          size="sm"
+          loading={start.isPending}
+          onClick={() => start.mutate(undefined, { onSuccess })}
+        >
+          It has stopped: start {count(waiting.length, "job")}
+        </Button>
+      </div>
+    </div>
+  );
+}
