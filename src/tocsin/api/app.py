@@ -40,6 +40,7 @@ from tocsin.api.monitors import metrics as monitor_metrics
 from tocsin.api.monitors import routes as monitors
 from tocsin.api.monitors.healthchecks_auth import HealthchecksAuthMiddleware
 from tocsin.api.monitors.ping_urls import PingMiddleware
+from tocsin.api.periods import marks, undone
 from tocsin.api.periods import routes as periods
 from tocsin.api.pools import routes as pools
 from tocsin.api.reliability import routes as reliability
@@ -88,6 +89,8 @@ RESOURCES = {
     previews: "schedules",
     calendars: "schedules",
     periods: "executions",
+    marks: "executions",
+    undone: "executions",
     backfills: "executions",
     executions: "executions",
     deferred_reports: "executions",

@@ -23,7 +23,6 @@ from tocsin.domain.alerts.incident import (
 from tocsin.domain.alerts.notification import Notification, NotificationType, RunOutput
 from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
-from tocsin.domain.periods.listing import MAX_COUNTED
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.secrets.credential_patterns import mask_credentials
 
@@ -299,8 +298,8 @@ def describe_subject_status(subject: Subject, notice: Notification) -> str:
 
 def _describe_open_periods(count: int) -> str:
     if count <= 1:
-        return "; 1 period still needs a repair" * count
-    return f"; {count}{' or more' * (count >= MAX_COUNTED)} periods still need a repair"
+        return "; 1 earlier run is still listed as undone work" * count
+    return f"; {count} earlier runs are still listed as undone work"
 
 
 def _describe_failure(subject: Subject, notice: Notification) -> str:

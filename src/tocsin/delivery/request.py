@@ -154,10 +154,10 @@ def standard_headers(execution: Execution, number: int, now: Millis) -> str:
     The values need no validation: they are ids, digits, and a name that was checked when the job
     was saved.
     """
-    execution_id = execution.id
+    period_key = execution_id = execution.id
     period = fire_time = format_fire_time(execution.logical_time)
-    if execution.context is not None:  # Saves two calls for an ordinary run.
-        period = format_fire_time(execution.nominal_time)
+    if execution.context is not None:  # Saves three calls for an ordinary run.
+        period, period_key = format_fire_time(execution.nominal_time), execution.period_key
     return (
         f"webhook-id: {execution_id}\r\n"
         f"webhook-timestamp: {now // 1_000}\r\n"
@@ -166,6 +166,7 @@ def standard_headers(execution: Execution, number: int, now: Millis) -> str:
         f"Tocsin-Job-Name: {execution.job_name}\r\n"
         f"Tocsin-Fire-Time: {fire_time}\r\n"
         f"Tocsin-Period: {period}\r\n"
+        f"Tocsin-Period-Key: {period_key}\r\n"
         f"Tocsin-Attempt: {number}\r\n"
         f"traceparent: {traceparent(execution_id, number)}\r\n"
     )

@@ -46,6 +46,8 @@ FEATURES: list[Feature] = [
     Feature(6, "channel", "settings.content_type", within="kind=webhook"),
     Feature(6, "channel", "settings.body", within="kind=webhook"),
     Feature(6, "job", "target.arguments", within="target.function"),
+    Feature(6, "job", "track"),
+    Feature(6, "person"),
 ]
 """What definitions can use in this format, and could not in the one before."""
 

@@ -22,6 +22,7 @@ from tocsin.services.backfills.problems import check_backfills
 from tocsin.services.calendars.problems import CalendarCheck
 from tocsin.services.hooks.problems import check_hooks
 from tocsin.services.jobs.namespace_limits import LimitCache
+from tocsin.services.periods.problems import check_undone_work
 from tocsin.services.runners.problems import find_runner_problems
 from tocsin.services.secrets.external import ExternalSecrets, SecretKey
 from tocsin.services.sources.service import find_source_problems
@@ -56,6 +57,7 @@ def add_checks(
         partial(check_stored_certificates, store, out.vault),
         partial(check_backfills, store),
         partial(check_hooks, store),
+        partial(check_undone_work, store),
         partial(_check_batches, store),
     ]
     refused_rules = check_role_rules(settings)

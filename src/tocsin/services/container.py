@@ -37,6 +37,7 @@ from tocsin.services.monitors.json_reports import ReportService
 from tocsin.services.monitors.ping_urls import PingKeyLookup, PingService
 from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.self_registration import RegistrationService
+from tocsin.services.periods.marks import MarkService
 from tocsin.services.periods.service import PeriodService
 from tocsin.services.reliability.service import ReliabilityService
 from tocsin.services.resource_services import ResourceFactory, ResourceOptions, ResourceServices
@@ -74,6 +75,7 @@ class Services(ResourceServices):
     retries: RetryService
     backfills: BackfillService
     periods: PeriodService
+    marks: MarkService
     trials: TrialService
     stats: StatsService
     insights: JobHistoryService
@@ -204,7 +206,8 @@ def make_services(
         backfills=BackfillService(
             store=store, bus=bus, executions=executions, now=now, new_id=new_id
         ),
-        periods=PeriodService(store=store, executions=executions, now=now),
+        periods=PeriodService(store=store, executions=executions, now=now, new_id=new_id),
+        marks=MarkService(store=store, bus=bus, now=now, new_id=new_id),
         trials=TrialService(
             call=call,
             render=render,

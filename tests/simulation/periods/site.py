@@ -6,6 +6,7 @@ import inspect
 
 from tests.simulation.alerts.clock import DAY, from_rfc3339
 from tests.simulation.periods.world import STEP, Namespace, World, at, rfc3339, short
+from tocsin.domain.executions.retention import Retention
 
 ALERT = 35
 """Seconds until a blocked child is in an incident."""
@@ -39,6 +40,52 @@ class Site(Namespace):
 
     async def repair(self, job):
         return await self.act(f"/jobs/{job}/repairs")
+
+    async def select(self, job, *times):
+        return await self.act(
+            f"/jobs/{job}/repairs", {"periods": [{"period": rfc3339(at(time))} for time in times]}
+        )
+
+    async def press_repair(self, job):
+        """Repair what the web UI preselects."""
+        choices = (await self.post(f"/jobs/{job}/repairs:preview"))["choices"]
+        periods = [
+            {"job": choice["job_id"], "period": choice["period"]["id"]}
+            for choice in choices
+            if choice["preselected"]
+        ]
+        return await self.act(f"/jobs/{job}/repairs", {"periods": periods})
+
+    async def mark(self, job, status, *periods, **options):
+        return await self.act(
+            f"/jobs/{job}/marks", {"status": status, "periods": periods, **options}
+        )
+
+    async def undone(self):
+        """Return the job, day and status of each entry."""
+        return sorted(
+            (entry["job_name"], entry["period"]["fire_time"][5:10], entry["period"]["status"])
+            for entry in await self.items("/undone?limit=3")
+        )
+
+    async def statuses(self, job):
+        """Return the status of each period since the story began, oldest first."""
+        periods = await self.items(f"/jobs/{job}/periods?from={rfc3339(0)}")
+        return [period["status"] for period in reversed(periods)]
+
+    def days(self, job):
+        """Return the day of each successful call, as a customer who is billed counts them."""
+        return [int(time[3:5]) for time in self.successes(job)]
+
+    async def expire_history(self):
+        """Have retention visit each job now."""
+        deployment = self.world.deployment
+        await deployment._stores[-1].trim_job_histories(
+            now=deployment.clock.now(),
+            default=Retention(executions=400_000 * DAY),
+            start=None,
+            limit=500,
+        )
 
     async def retry_all(self):
         everything = {"since": rfc3339(-10 * DAY), "until": rfc3339(self.world.now)}

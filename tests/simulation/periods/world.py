@@ -53,6 +53,7 @@ class Received:
     ended: float = inf
     succeeded: bool = False
     responded: bool = True
+    period_key: str | None = None
 
 
 class World:
@@ -126,6 +127,7 @@ class Namespace:
         """That of the last response."""
         self.broken = set()
         """The jobs whose targets fail."""
+        self.error_status = 500
         self.failures = Counter()
         """How many of each job's next calls fail."""
         self.slow = set()
@@ -138,6 +140,7 @@ class Namespace:
     async def respond(self, job, query, headers):
         fire_time = from_rfc3339(headers["tocsin-fire-time"].upper())
         call = Received(job, fire_time, headers["webhook-id"], query, self.world.now)
+        call.period_key = headers.get("tocsin-period-key")
         self.received.append(call)
         fails = job in self.broken or self.failures[job] > 0
         self.failures -= Counter([job])
@@ -155,7 +158,7 @@ class Namespace:
             raise
         finally:
             call.ended = min(call.ended, self.world.now)
-        return 500 if fails else 200
+        return self.error_status if fails else 200
 
     @property
     def in_call(self):

@@ -1140,6 +1140,43 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/jobs/{ref}/marks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Mark a job's periods as done or skipped
+         * @description Records that periods were done elsewhere, or are not wanted, and ends their waiting runs. `done` counts as a success for children. It is refused during a call.
+         */
+        post: operations["markJobPeriods"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/marks:preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Show the effect of marking a job's periods */
+        post: operations["previewJobMark"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs/{ref}/pause": {
         parameters: {
             query?: never;
@@ -1187,6 +1224,23 @@ export interface paths {
         };
         /** Get the periods of a job's whole chain */
         get: operations["getPeriodGrid"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/periods:summary": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /** Get a job's latest period, and whether every period is tracked */
+        get: operations["summarizePeriods"];
         put?: never;
         post?: never;
         delete?: never;
@@ -1562,6 +1616,43 @@ export interface paths {
          * @description They raise no alarm any more. The program is not stopped; the health stays. Later reports with the ids of these runs are ignored.
          */
         post: operations["cancelMonitorRuns"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/monitors/{ref}/marks": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Mark a monitor's periods as done or skipped
+         * @description Records that periods were done elsewhere, or are not wanted, and ends their waiting runs. `done` counts as a success for children. It is refused during a call.
+         */
+        post: operations["markMonitorPeriods"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/monitors/{ref}/marks:preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Show the effect of marking a monitor's periods */
+        post: operations["previewMonitorMark"];
         delete?: never;
         options?: never;
         head?: never;
@@ -2851,6 +2942,43 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/undone": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * List undone work
+         * @description Lists the periods that became `not_done` or `check` while their job tracked every period. A success, a mark or deleting the job removes an entry.
+         */
+        get: operations["listUndoneWork"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/undone:dismiss": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Dismiss the count of expired entries */
+        post: operations["dismissExpiredWork"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/healthz": {
         parameters: {
             query?: never;
@@ -4028,7 +4156,7 @@ export interface components {
          * @description Why a period has its state, where the ``Reason`` of a run does not say.
          * @enum {string}
          */
-        Cause: "running" | "waiting" | "blocked" | "expected" | "succeeded" | "window" | "standby" | "unconfirmed" | "failed" | "missed" | "cancelled" | "history_expired" | "schedule_changed" | "before_creation" | "not_started" | "no_run";
+        Cause: "running" | "waiting" | "blocked" | "expected" | "succeeded" | "window" | "standby" | "unconfirmed" | "failed" | "missed" | "cancelled" | "history_expired" | "schedule_changed" | "before_creation" | "not_started" | "no_run" | "paused_by_rule" | "marked" | "extra_run" | "backfill_cancelled";
         /**
          * ChangePasswordIn
          * @description The caller's password, and its replacement.
@@ -4882,6 +5010,14 @@ export interface components {
             version: number;
         };
         /**
+         * DismissedOut
+         * @description How many expired entries were dismissed.
+         */
+        DismissedOut: {
+            /** Dismissed */
+            dismissed: number;
+        };
+        /**
          * DoctorCheckOut
          * @description The outcome of one check.
          */
@@ -5631,6 +5767,12 @@ export interface components {
              */
             fire_time: string;
             /**
+             * Id
+             * @description Names the period in a mark or a repair of its job.
+             */
+            id: string;
+            mark: components["schemas"]["PeriodMarkOut"] | null;
+            /**
              * Nominal Time
              * Format: date-time
              * @description The time before a calendar moved it.
@@ -5647,6 +5789,8 @@ export interface components {
             /** Reason */
             reason: components["schemas"]["Cause"] | components["schemas"]["Reason"];
             state: components["schemas"]["PeriodState"];
+            /** @description What `state` and `reason` mean for a person. */
+            status: components["schemas"]["Status"];
             /**
              * Trigger Id
              * @description The execution of the trigger that began it, here or in a parent.
@@ -6241,6 +6385,11 @@ export interface components {
             tags?: string[] | null;
             target: components["schemas"]["TargetIn"];
             /**
+             * Track
+             * @description With `every`, each period that is not done stays on the list of undone work. By default, that follows from the schedule, the target and the job's parents.
+             */
+            track?: ("every" | "latest") | null;
+            /**
              * Wait
              * @description How long a run waits; up to 31 days. By default until the next run.
              */
@@ -6364,6 +6513,7 @@ export interface components {
             /** Tags */
             tags: string[];
             target: components["schemas"]["TargetOut"];
+            track?: components["schemas"]["Track"];
             /**
              * Updated At
              * Format: date-time
@@ -6483,6 +6633,11 @@ export interface components {
             tags?: string[] | null;
             target?: components["schemas"]["TargetIn"] | null;
             /**
+             * Track
+             * @description With `every`, each period that is not done stays on the list of undone work. By default, that follows from the schedule, the target and the job's parents.
+             */
+            track?: ("every" | "latest") | null;
+            /**
              * Wait
              * @description How long a run waits; up to 31 days. By default until the next run.
              */
@@ -6536,6 +6691,12 @@ export interface components {
              */
             fire_time: string;
             /**
+             * Id
+             * @description Names the period in a mark or a repair of its job.
+             */
+            id: string;
+            mark: components["schemas"]["PeriodMarkOut"] | null;
+            /**
              * Nominal Time
              * Format: date-time
              * @description The time before a calendar moved it.
@@ -6552,6 +6713,8 @@ export interface components {
             /** Reason */
             reason: components["schemas"]["Cause"] | components["schemas"]["Reason"];
             state: components["schemas"]["PeriodState"];
+            /** @description What `state` and `reason` mean for a person. */
+            status: components["schemas"]["Status"];
             /**
              * Trigger Id
              * @description The execution of the trigger that began it, here or in a parent.
@@ -6642,6 +6805,11 @@ export interface components {
             /** Tags */
             tags?: string[] | null;
             target: components["schemas"]["TargetIn"];
+            /**
+             * Track
+             * @description With `every`, each period that is not done stays on the list of undone work. By default, that follows from the schedule, the target and the job's parents.
+             */
+            track?: ("every" | "latest") | null;
             /**
              * Wait
              * @description How long a run waits; up to 31 days. By default until the next run.
@@ -7252,6 +7420,52 @@ export interface components {
              * @description Results not yet stored.
              */
             waiting_results: number | null;
+        };
+        /**
+         * MarkIn
+         * @description A person's decision about past periods, or the next one.
+         */
+        MarkIn: {
+            /**
+             * Downstream
+             * @description Also skip the `dependents`, which would stay blocked.
+             */
+            downstream?: boolean | null;
+            /**
+             * Note
+             * @description Why. Shown in the timeline of incidents.
+             */
+            note?: string | null;
+            /** Periods */
+            periods: string[];
+            /**
+             * Reason
+             * @description Another name of `note`.
+             */
+            reason?: string | null;
+            /**
+             * Status
+             * @enum {string}
+             */
+            status: "done" | "skipped";
+        };
+        /**
+         * MarkResultOut
+         * @description The periods of a mark, and its effect on other jobs.
+         */
+        MarkResultOut: {
+            /**
+             * Dependents
+             * @description The periods of descendants that need them, as they were before.
+             */
+            dependents: components["schemas"]["PeriodOfJobOut"][];
+            /** Periods */
+            periods: components["schemas"]["JobPeriodOut"][];
+            /**
+             * Starts
+             * @description The jobs that may start if they are done.
+             */
+            starts: string[];
         };
         /**
          * MemberIn
@@ -8487,6 +8701,35 @@ export interface components {
              */
             timezone: string;
         };
+        /**
+         * PeriodMarkOut
+         * @description Who has marked a period as done or skipped, and why.
+         */
+        PeriodMarkOut: {
+            /**
+             * At
+             * Format: date-time
+             * @example 2026-12-24T18:00:00Z
+             */
+            at: string;
+            /** By */
+            by: string;
+            /** Note */
+            note: string | null;
+        };
+        /**
+         * PeriodOfJobOut
+         * @description A period with its job.
+         */
+        PeriodOfJobOut: {
+            /** Job Id */
+            job_id: string;
+            /** Job Name */
+            job_name: string;
+            period: components["schemas"]["JobPeriodOut"];
+            /** Timezone */
+            timezone: string;
+        };
         /** PeriodOut */
         PeriodOut: {
             /** From */
@@ -9349,8 +9592,26 @@ export interface components {
             revoked_keys: components["schemas"]["KeyOut"][];
         };
         /**
+         * RepairChoiceOut
+         * @description A period that can be selected for a repair.
+         */
+        RepairChoiceOut: {
+            /** Job Id */
+            job_id: string;
+            /** Job Name */
+            job_name: string;
+            period: components["schemas"]["JobPeriodOut"];
+            /**
+             * Preselected
+             * @description False if it needs a check first.
+             */
+            preselected: boolean;
+            /** Timezone */
+            timezone: string;
+        };
+        /**
          * RepairIn
-         * @description The range in which a repair searches for open periods.
+         * @description The range in which a repair searches for open periods, or a selection.
          */
         RepairIn: {
             /**
@@ -9358,6 +9619,11 @@ export interface components {
              * @description Included: a date (2026-12-01), a local time (2026-12-01T08:30) or an RFC 3339 instant, in the job's time zone. By default no limit.
              */
             from?: string | null;
+            /**
+             * Periods
+             * @description Instead of a range, runs these periods, even if they need a check, and the periods of parents that they need and that are not done.
+             */
+            periods?: components["schemas"]["SelectedPeriodIn"][] | null;
             /**
              * To
              * @description Included too; by default now.
@@ -9370,10 +9636,22 @@ export interface components {
          */
         RepairOut: {
             /**
+             * Choices
+             * @description The first 1,000 of the chain's entries and latest periods.
+             */
+            choices: components["schemas"]["RepairChoiceOut"][];
+            /**
              * More
              * @description Whether a limit has left periods to another repair.
              */
             more: boolean;
+            /**
+             * Other Entries
+             * @description The chain's further undone work, which runs only if it is selected.
+             */
+            other_entries: components["schemas"]["PeriodOfJobOut"][];
+            /** Other Entries Total */
+            other_entries_total: number;
             /**
              * Remaining
              * @description The first 1,000, parents first.
@@ -9406,6 +9684,13 @@ export interface components {
             job_id: string;
             /** Job Name */
             job_name: string;
+            /**
+             * Params
+             * @description What each of these periods sends.
+             */
+            params: {
+                [key: string]: string;
+            }[];
             /**
              * Periods
              * @description The oldest 100; none in a replayed response.
@@ -10727,6 +11012,23 @@ export interface components {
             next_cursor: string | null;
         };
         /**
+         * SelectedPeriodIn
+         * @description A period to repair.
+         */
+        SelectedPeriodIn: {
+            /**
+             * Job
+             * @description An id or name; by default the job in the path.
+             */
+            job?: string | null;
+            /**
+             * Period
+             * @description A period's `id`, its date or time in the schedule's zone, `latest` or `next`.
+             * @example 2026-12-01
+             */
+            period: string;
+        };
+        /**
          * SentOut
          * @description The HTTP request that an execution sent, reconstructed from the job's definition.
          */
@@ -11303,6 +11605,12 @@ export interface components {
              */
             window: string;
         };
+        /**
+         * Status
+         * @description What a period's state and its reason mean for a person.
+         * @enum {string}
+         */
+        Status: "in_progress" | "done" | "skipped" | "check" | "not_done";
         /**
          * StatusIn
          * @description A registered program's status. Other fields are listed in the response's `ignored_fields`.
@@ -11919,6 +12227,12 @@ export interface components {
             nodes: number;
         };
         /**
+         * Track
+         * @description Whether each period of a job matters, and so is listed while it is not done.
+         * @enum {string}
+         */
+        Track: "every" | "latest";
+        /**
          * TransitionOut
          * @description A change in a monitor's health, such as from up to down.
          */
@@ -11995,6 +12309,26 @@ export interface components {
          */
         Trouble: "failed" | "missed" | "late" | "overrun" | "stale" | "never_reported" | "silent" | "unavailable" | "degraded";
         /**
+         * UndoneList
+         * @description A page of undone work, newest first.
+         */
+        UndoneList: {
+            /**
+             * Expired
+             * @description The entries that retention has removed unsettled.
+             */
+            expired: number;
+            /** Items */
+            items: components["schemas"]["PeriodOfJobOut"][];
+            /** Next Cursor */
+            next_cursor: string | null;
+            /**
+             * Total
+             * @description The entries of all pages.
+             */
+            total: number;
+        };
+        /**
          * UserSessionOut
          * @description A browser in which a person has signed in.
          */
@@ -12046,6 +12380,29 @@ export interface components {
          * @enum {string}
          */
         WhenClosed: "skip" | "next" | "previous";
+        /**
+         * WorkSummaryOut
+         * @description How a job is tracked, and its latest period.
+         */
+        WorkSummaryOut: {
+            /** @description What the rest of its definition implies. */
+            default_track: components["schemas"]["Track"];
+            /**
+             * Lacks Parent
+             * @description Whether that needs a repair of a parent.
+             */
+            lacks_parent: boolean;
+            latest: components["schemas"]["JobPeriodOut"] | null;
+            /** Timezone */
+            timezone: string;
+            /** @description The job's `track`, or else `default_track`. */
+            track: components["schemas"]["Track"];
+            /**
+             * Undone
+             * @description Its entries on the list of undone work.
+             */
+            undone: number;
+        };
         /**
          * YearOut
          * @description The simulated runs of the current jobs over the coming year.
@@ -12155,6 +12512,7 @@ export type DifferenceOut = components['schemas']['DifferenceOut'];
 export type DigestIn = components['schemas']['DigestIn'];
 export type DigestList = components['schemas']['DigestList'];
 export type DigestOut = components['schemas']['DigestOut'];
+export type DismissedOut = components['schemas']['DismissedOut'];
 export type DoctorCheckOut = components['schemas']['DoctorCheckOut'];
 export type DoctorFindingOut = components['schemas']['DoctorFindingOut'];
 export type DoctorIn = components['schemas']['DoctorIn'];
@@ -12243,6 +12601,8 @@ export type LinkOut = components['schemas']['LinkOut'];
 export type ListedDayOut = components['schemas']['ListedDayOut'];
 export type LiveExecutions = components['schemas']['LiveExecutions'];
 export type LoadOut = components['schemas']['LoadOut'];
+export type MarkIn = components['schemas']['MarkIn'];
+export type MarkResultOut = components['schemas']['MarkResultOut'];
 export type MemberIn = components['schemas']['MemberIn'];
 export type MemberOut = components['schemas']['MemberOut'];
 export type MinuteOut = components['schemas']['MinuteOut'];
@@ -12286,6 +12646,8 @@ export type PauseIn = components['schemas']['PauseIn'];
 export type PauseOut = components['schemas']['PauseOut'];
 export type PercentilesOut = components['schemas']['PercentilesOut'];
 export type PeriodList = components['schemas']['PeriodList'];
+export type PeriodMarkOut = components['schemas']['PeriodMarkOut'];
+export type PeriodOfJobOut = components['schemas']['PeriodOfJobOut'];
 export type PeriodOut = components['schemas']['PeriodOut'];
 export type PeriodRunOut = components['schemas']['PeriodRunOut'];
 export type PeriodState = components['schemas']['PeriodState'];
@@ -12324,6 +12686,7 @@ export type ReliabilityOut = components['schemas']['ReliabilityOut'];
 export type ReliabilityRow = components['schemas']['ReliabilityRow'];
 export type RemainingPeriodOut = components['schemas']['RemainingPeriodOut'];
 export type RemovalOut = components['schemas']['RemovalOut'];
+export type RepairChoiceOut = components['schemas']['RepairChoiceOut'];
 export type RepairIn = components['schemas']['RepairIn'];
 export type RepairOut = components['schemas']['RepairOut'];
 export type RepairStepOut = components['schemas']['RepairStepOut'];
@@ -12370,6 +12733,7 @@ export type SearchHitOut = components['schemas']['SearchHitOut'];
 export type SecretIn = components['schemas']['SecretIn'];
 export type SecretOut = components['schemas']['SecretOut'];
 export type SecretPage = components['schemas']['SecretPage'];
+export type SelectedPeriodIn = components['schemas']['SelectedPeriodIn'];
 export type SentOut = components['schemas']['SentOut'];
 export type SessionKeyOut = components['schemas']['SessionKeyOut'];
 export type SessionOut = components['schemas']['SessionOut'];
@@ -12393,6 +12757,7 @@ export type SourcePage = components['schemas']['SourcePage'];
 export type SourceStatus = components['schemas']['SourceStatus'];
 export type State = components['schemas']['State'];
 export type StatsOut = components['schemas']['StatsOut'];
+export type Status = components['schemas']['Status'];
 export type StatusIn = components['schemas']['StatusIn'];
 export type StepAction = components['schemas']['StepAction'];
 export type StepOut = components['schemas']['StepOut'];
@@ -12409,16 +12774,19 @@ export type TestOut = components['schemas']['TestOut'];
 export type ThisNodeOut = components['schemas']['ThisNodeOut'];
 export type TimelineOut = components['schemas']['TimelineOut'];
 export type TotalsOut = components['schemas']['TotalsOut'];
+export type Track = components['schemas']['Track'];
 export type TransitionOut = components['schemas']['TransitionOut'];
 export type TransitionPage = components['schemas']['TransitionPage'];
 export type TrialOut = components['schemas']['TrialOut'];
 export type TriggerIn = components['schemas']['TriggerIn'];
 export type TriggerKind = components['schemas']['TriggerKind'];
 export type Trouble = components['schemas']['Trouble'];
+export type UndoneList = components['schemas']['UndoneList'];
 export type UserSessionOut = components['schemas']['UserSessionOut'];
 export type UserSessionPage = components['schemas']['UserSessionPage'];
 export type WaitReason = components['schemas']['WaitReason'];
 export type WhenClosed = components['schemas']['WhenClosed'];
+export type WorkSummaryOut = components['schemas']['WorkSummaryOut'];
 export type YearOut = components['schemas']['YearOut'];
 export type $defs = Record<string, never>;
 export interface operations {
@@ -21530,6 +21898,273 @@ export interface operations {
             };
         };
     };
+    markJobPeriods: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "status": "done",
+                 *       "periods": [
+                 *         "latest"
+                 *       ],
+                 *       "note": "Paid by hand"
+                 *     }
+                 */
+                "application/json": components["schemas"]["MarkIn"];
+            };
+        };
+        responses: {
+            /** @description The marked periods */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MarkResultOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    previewJobMark: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "status": "done",
+                 *       "periods": [
+                 *         "latest"
+                 *       ],
+                 *       "note": "Paid by hand"
+                 *     }
+                 */
+                "application/json": components["schemas"]["MarkIn"];
+            };
+        };
+        responses: {
+            /** @description The periods as they are */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MarkResultOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     getJobPause: {
         parameters: {
             query?: never;
@@ -21876,6 +22511,86 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["GridOut"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    summarizePeriods: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The summary */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["WorkSummaryOut"];
                 };
             };
             /** @description Missing or invalid key */
@@ -25029,6 +25744,273 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["MonitorOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    markMonitorPeriods: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a monitor. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "status": "done",
+                 *       "periods": [
+                 *         "latest"
+                 *       ],
+                 *       "note": "Paid by hand"
+                 *     }
+                 */
+                "application/json": components["schemas"]["MarkIn"];
+            };
+        };
+        responses: {
+            /** @description The marked periods */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MarkResultOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    previewMonitorMark: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a monitor. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "status": "done",
+                 *       "periods": [
+                 *         "latest"
+                 *       ],
+                 *       "note": "Paid by hand"
+                 *     }
+                 */
+                "application/json": components["schemas"]["MarkIn"];
+            };
+        };
+        responses: {
+            /** @description The periods as they are */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["MarkResultOut"];
                 };
             };
             /** @description The body is not JSON */
@@ -34393,6 +35375,212 @@ export interface operations {
             };
             /** @description The database is unavailable; retry */
             503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    listUndoneWork: {
+        parameters: {
+            query?: {
+                /** @description The opaque `next_cursor` of the previous page. */
+                cursor?: string | null;
+                /** @description A job's id or name. */
+                job?: string | null;
+                /** @description Page size. */
+                limit?: number;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description A page of entries */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["UndoneList"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    dismissExpiredWork: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
+        responses: {
+            /** @description The count */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["DismissedOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -6,11 +6,13 @@ from pydantic import Field
 from typing_extensions import TypedDict
 
 from tocsin.api.http.schemas import Instant
-from tocsin.api.periods.schemas import JobPeriodOut, period_json
+from tocsin.api.periods.schemas import JobPeriodOut, PeriodOfJobOut, entry_json, period_json
 from tocsin.domain.backfills.model import Backfill, BackfillState
+from tocsin.domain.backfills.next_run import find_repair_params
 from tocsin.domain.backfills.selection import Selection
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.periods.series import count_times
+from tocsin.domain.periods.tracking import Entry
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.services.backfills.service import BackfillView, RequestedRepair
 
@@ -119,17 +121,20 @@ class RepairStepOut(TypedDict):
         list[JobPeriodOut],
         Field(description=f"The oldest {MAX_PREVIEWED}; none in a replayed response."),
     ]
+    params: Annotated[list[dict[str, str]], Field(description="What each of these periods sends.")]
     backfill_id: Annotated[str | None, Field(description="Null in a preview.")]
 
 
-class RemainingPeriodOut(TypedDict):
+class RemainingPeriodOut(PeriodOfJobOut):
     """A period that a repair leaves to a user's decision."""
 
-    job_id: str
-    job_name: str
-    timezone: str
-    period: JobPeriodOut
     advice: str
+
+
+class RepairChoiceOut(PeriodOfJobOut):
+    """A period that can be selected for a repair."""
+
+    preselected: Annotated[bool, Field(description="False if it needs a check first.")]
 
 
 class RepairOut(TypedDict):
@@ -140,6 +145,17 @@ class RepairOut(TypedDict):
     remaining_total: int
     remaining: Annotated[
         list[RemainingPeriodOut], Field(description=f"The first {MAX_REMAINING:,}, parents first.")
+    ]
+    other_entries_total: int
+    other_entries: Annotated[
+        list[PeriodOfJobOut],
+        Field(description="The chain's further undone work, which runs only if it is selected."),
+    ]
+    choices: Annotated[
+        list[RepairChoiceOut],
+        Field(
+            description=f"The first {MAX_REMAINING:,} of the chain's entries and latest periods."
+        ),
     ]
     more: Annotated[bool, Field(description="Whether a limit has left periods to another repair.")]
 
@@ -171,14 +187,14 @@ def repair_json(repair: RequestedRepair) -> RepairOut:
         "steps": steps,
         "remaining_total": len(plan.leftovers),
         "remaining": [
-            {
-                "job_id": job.id,
-                "job_name": job.name,
-                "timezone": job.spec.schedule.timezone,
-                "period": period_json(job, period),
-                "advice": advice,
-            }
+            {**entry_json(Entry(job, period)), "advice": advice}
             for job, period, advice in plan.leftovers[:MAX_REMAINING]
+        ],
+        "other_entries_total": len(others := plan.other_entries),
+        "other_entries": list(map(entry_json, others[:MAX_REMAINING])),
+        "choices": [
+            {**entry_json(choice.entry), "preselected": choice.is_preselected}
+            for choice in plan.choices[:MAX_REMAINING]
         ],
         "more": plan.more,
     }
@@ -191,6 +207,7 @@ def _step_json(step: Selection, backfill: Backfill | None) -> RepairStepOut:
         "timezone": step.job.spec.schedule.timezone,
         "total": len(step.wanted) if backfill is None else backfill.total + backfill.left_out,
         "periods": [period_json(step.job, period) for period in step.wanted[:MAX_PREVIEWED]],
+        "params": [find_repair_params(step.job, period) for period in step.wanted[:MAX_PREVIEWED]],
         "backfill_id": None if backfill is None else backfill.id,
     }
 

@@ -10,6 +10,7 @@ from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.services.common.ids import looks_like_uuid
 from tocsin.store.port import Cursor, JobSort
+from tocsin.store.port.periods import EntryPosition
 
 DEFAULT_LIMIT = 100
 MAX_LIMIT = 1_000
@@ -72,6 +73,17 @@ def read_period_cursor(text: str | None) -> PeriodKey | None:
             return None
         case (int(time), str(trigger_id), str(variant)) if 0 <= time <= MAX_INSTANT:
             return PeriodKey(time, trigger_id, variant)
+    raise _bad_cursor_error()
+
+
+def read_entry_cursor(text: str | None) -> EntryPosition | None:
+    """Decode a cursor of the list of undone work; raise ``InvalidInput`` if it is malformed."""
+    match decode_cursor(text, "undone"):
+        case None:
+            return None
+        case (int(time), str(job_id), str(trigger_id), str(variant)) if looks_like_uuid(job_id):
+            if PeriodKey.from_id(PeriodKey(time, trigger_id, variant).id):
+                return time, job_id, trigger_id, variant
     raise _bad_cursor_error()
 
 

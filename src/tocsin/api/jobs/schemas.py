@@ -7,7 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.api.executions.schemas import ExecutionSummary
 from tocsin.api.http.schemas import DurationText, FieldProblemOut, Instant, LinkOut, page_schema
-from tocsin.domain.jobs.model import DeliveryMode, JobStatus, MisfirePolicy, Overlap
+from tocsin.domain.jobs.model import DeliveryMode, JobStatus, MisfirePolicy, Overlap, Track
 from tocsin.domain.schedule.when_closed_and_repeat import WhenClosed
 from tocsin.services.jobs.targets.registry import SCHEMAS
 
@@ -113,6 +113,7 @@ class JobOut(TypedDict):
     params: NotRequired[dict[str, ParameterOut]]
     retention: NotRequired[str]
     success_retention: NotRequired[str]
+    track: NotRequired[Track]
     after: NotRequired[list[str | MonitorParentOut]]
     wait: NotRequired[DurationText]
     inherited_schedule: NotRequired[

@@ -16,8 +16,10 @@ from tocsin.api.periods.schemas import (
     GridQuery,
     PeriodFilter,
     PeriodList,
+    WorkSummaryOut,
     grid_json,
     period_json,
+    summary_json,
 )
 from tocsin.domain.access.permissions import Action
 
@@ -64,3 +66,13 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         before = read_period_cursor(parameters.cursor)
         grid = await scoped(request).grid(ref, before=before, limit=parameters.limit)
         return await concealed_response(context, request, grid_json(grid, period_cursor(grid.next)))
+
+    @app.get(
+        f"{_PATH}:summary",
+        summary="Get a job's latest period, and whether every period is tracked",
+        responses=response_docs(200, WorkSummaryOut, "The summary", 404),
+    )
+    @requires(Action.READ)
+    async def summarize_periods(ref: JobRef, request: Request) -> Response:
+        summary = await scoped(request).summarize(ref)
+        return await concealed_response(context, request, summary_json(summary))

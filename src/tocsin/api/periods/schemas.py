@@ -10,13 +10,15 @@ from tocsin.api.http.schemas import Instant
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import format_instant, format_optional
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, Track
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.descriptions import describe_period
 from tocsin.domain.periods.grid import Cell, Grid, Row
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
+from tocsin.domain.periods.tracking import Entry
 from tocsin.domain.schedule.nominal_times import nominal_time
 from tocsin.services.common.local_times import FORMS
+from tocsin.services.periods.service import WorkSummary
 
 MAX_RUNS = 20
 MAX_COLUMNS = 200
@@ -56,9 +58,18 @@ class PeriodRunOut(TypedDict):
     finished_at: Instant | None
 
 
+class PeriodMarkOut(TypedDict):
+    """Who has marked a period as done or skipped, and why."""
+
+    by: str
+    at: Instant
+    note: str | None
+
+
 class JobPeriodOut(TypedDict):
     """One piece of a job's work, and whether it has been done."""
 
+    id: Annotated[str, Field(description="Names the period in a mark or a repair of its job.")]
     fire_time: Instant
     nominal_time: Annotated[Instant, Field(description="The time before a calendar moved it.")]
     trigger_id: Annotated[
@@ -67,10 +78,32 @@ class JobPeriodOut(TypedDict):
     ]
     custom: Annotated[bool, Field(description="Whether it has its own body or parameters.")]
     params: Annotated[dict[str, str] | None, Field(description="Those of a custom period.")]
+    status: Annotated[Status, Field(description="What `state` and `reason` mean for a person.")]
+    mark: PeriodMarkOut | None
     state: PeriodState
     reason: Cause | Reason
     description: Annotated[str, Field(description="The reason as a sentence.")]
     executions: Annotated[list[PeriodRunOut], Field(description=f"The newest {MAX_RUNS}.")]
+
+
+class PeriodOfJobOut(TypedDict):
+    """A period with its job."""
+
+    job_id: str
+    job_name: str
+    timezone: str
+    period: JobPeriodOut
+
+
+class WorkSummaryOut(TypedDict):
+    """How a job is tracked, and its latest period."""
+
+    track: Annotated[Track, Field(description="The job's `track`, or else `default_track`.")]
+    default_track: Annotated[Track, Field(description="What the rest of its definition implies.")]
+    latest: JobPeriodOut | None
+    lacks_parent: Annotated[bool, Field(description="Whether that needs a repair of a parent.")]
+    undone: Annotated[int, Field(description="Its entries on the list of undone work.")]
+    timezone: str
 
 
 class PeriodList(TypedDict):
@@ -128,12 +161,18 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
         )
     else:
         nominal = None if schedule is None else nominal_time(schedule, key.time)
+    mark = period.mark if period.is_marked else None
     return {
+        "id": key.id,
         "fire_time": format_instant(key.time),
         "nominal_time": format_instant(nominal or key.time),
         "trigger_id": key.trigger_id or None,
         "custom": is_custom,
         "params": (first.context or NO_CONTEXT).params if first and is_custom else None,
+        "status": period.status,
+        "mark": None
+        if mark is None
+        else {"by": mark.by, "at": format_instant(mark.at), "note": mark.note},
         "state": period.state,
         "reason": period.reason,
         "description": describe_period(period),
@@ -148,6 +187,30 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
             }
             for run in runs[:MAX_RUNS]
         ],
+    }
+
+
+def entry_json(entry: Entry) -> PeriodOfJobOut:
+    """Render a period with its job."""
+    job, period = entry
+    return {
+        "job_id": job.id,
+        "job_name": job.name,
+        "timezone": job.spec.schedule.timezone,
+        "period": period_json(job, period),
+    }
+
+
+def summary_json(summary: WorkSummary) -> WorkSummaryOut:
+    """Render how a job is tracked, and its latest period."""
+    job, latest = summary.job, summary.latest
+    return {
+        "track": summary.track,
+        "default_track": summary.default_track,
+        "latest": None if latest is None else period_json(job, latest),
+        "lacks_parent": summary.lacks_parent,
+        "undone": summary.entries,
+        "timezone": job.spec.schedule.timezone,
     }
 
 

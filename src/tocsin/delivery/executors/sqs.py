@@ -63,8 +63,8 @@ class SqsExecutor(Executor):
 
 def _send_parameters(target: SqsTarget, message: Message, job_id: str) -> dict[str, Any]:
     standard = {name: message.standard_headers[name] for name in STANDARD_ATTRIBUTES}
-    if len(message.headers) < MAX_ATTRIBUTES:
-        standard["Tocsin-Period"] = message.standard_headers["Tocsin-Period"]
+    for name in ("Tocsin-Period", "Tocsin-Period-Key")[: MAX_ATTRIBUTES - len(message.headers)]:
+        standard[name] = message.standard_headers[name]
     parameters = {
         "MessageBody": message.body.decode(),
         "MessageAttributes": {

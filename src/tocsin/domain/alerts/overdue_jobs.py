@@ -31,7 +31,7 @@ from tocsin.domain.executions.after_attempt import was_rescheduled
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.recovery import OVERLAP_SKIPS, stands_for
+from tocsin.domain.periods.recovery import OVERLAP_SKIPS, can_recover, stands_for
 from tocsin.domain.stats.counters import lateness
 
 SKIP_WINDOW = 20
@@ -65,6 +65,8 @@ class JobActivity:
     """The oldest unfinished runs that are due, and the oldest that has not started."""
     recent: Sequence[Execution]
     """The newest executions, newest first."""
+    marked: Sequence[Execution] = ()
+    """What stands for the latest period that was marked as done."""
     scheduled: Sequence[Execution] = ()
     """The executions of the latest fire times, newest first, if the rule limits skips."""
     attempts: Mapping[str, DeferredAttempt] = field(default_factory=dict)
@@ -126,7 +128,8 @@ def _is_reported_run_unfinished(activity: JobActivity) -> bool:
 
 
 def _latest_success(activity: JobActivity) -> Execution | None:
-    successes = (one for one in activity.recent if one.state is State.SUCCEEDED)
+    job, runs = activity.job, (*activity.recent, *activity.marked)
+    successes = (run for run in runs if job is not None and can_recover(job, run))
     return max(successes, key=lambda one: one.logical_time, default=None)
 
 

@@ -8,7 +8,7 @@ from msgspec.structs import replace
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.series import Series, append_time, count_times
+from tocsin.domain.periods.series import Series, append_time, count_times, includes_time
 from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.value import Value
 
@@ -58,6 +58,8 @@ class Failure(Value, frozen=True, kw_only=True, omit_defaults=True):
     error: str
     trigger_id: str = ""
     variant: str = ""
+    reported: bool = False
+    """Whether it counts as a failure of the job, whose incident then reports it."""
 
     @property
     def key(self) -> PeriodKey:
@@ -83,6 +85,8 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether uncertain periods run too, which ``all`` implies."""
     repair: bool = False
     """Whether it is part of a repair."""
+    selected: bool = False
+    """Whether a person chose its periods, which then run even if they need a check."""
     params: dict[str, str] | None = None
     variant: str = ""
     """That of its periods, if the parameters differ from the job's defaults."""
@@ -161,12 +165,21 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def accepted_until(self) -> Millis | None:
         """The time of its request, if that asks to repeat uncertain periods."""
-        return self.created_at if self.all or self.repeat_uncertain else None
+        return self.created_at if self.all or self.repeat_uncertain or self.selected else None
 
     @property
     def awaits_parents(self) -> bool:
         """Whether its periods start only when the job's parents have done them."""
         return self.repair or bool(self.upstream)
+
+    def will_run(self, key: PeriodKey) -> bool:
+        """Whether a period is among those of a repair that have no result."""
+        return includes_time(self.periods, key.time) if key.is_regular else key in self.others
+
+
+def is_failed_repair(run: Execution) -> bool:
+    """Whether a backfill's run is reported in its job's incident, and not in the backfill's."""
+    return run.state is State.FAILED and run.is_repair
 
 
 def apply_result(backfill: Backfill, run: Execution) -> Backfill:
@@ -183,14 +196,16 @@ def apply_result(backfill: Backfill, run: Execution) -> Backfill:
         backfill = replace(backfill, succeeded=backfill.succeeded + 1, failed_in_a_row=0)
     else:
         backfill = replace(
-            add_failure(backfill, run.id, _describe_failure(run)),
+            add_failure(backfill, run.id, _describe_failure(run), reported=is_failed_repair(run)),
             failed=backfill.failed + 1,
             failed_in_a_row=backfill.failed_in_a_row + 1,
         )
     return _take_next(backfill, now)
 
 
-def add_failure(backfill: Backfill, execution_id: str, error: str) -> Backfill:
+def add_failure(
+    backfill: Backfill, execution_id: str, error: str, *, reported: bool = False
+) -> Backfill:
     """Report the next period as failed, until it has been done."""
     if (key := backfill.next_key) is None or len(backfill.failures) >= MAX_FAILURES:
         return backfill
@@ -200,6 +215,7 @@ def add_failure(backfill: Backfill, execution_id: str, error: str) -> Backfill:
         variant=key.variant,
         execution_id=execution_id,
         error=error[:200],
+        reported=reported,
     )
     return replace(backfill, failures=(*backfill.failures, failure))
 

@@ -16,13 +16,15 @@ from tocsin.domain.executions.model import (
     close_execution,
     execution_id,
 )
-from tocsin.domain.executions.run_context import update_context, with_nominal_time
+from tocsin.domain.executions.run_context import NO_CONTEXT, update_context, with_nominal_time
 from tocsin.domain.executions.since_windows import period_start
 from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.parameters import with_defaults
+from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.repeats import repeat_context
+from tocsin.domain.periods.repeats import repeat_context, with_period_key
 from tocsin.domain.periods.starts import find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 
@@ -61,7 +63,7 @@ def take_turn(
         return _wait(backfill, Wait.PARENT, now)
     if period.reason is Cause.NOT_STARTED or (not period.runs and key in backfill.others[:1]):
         return Turn((block_next if stuck else leave_out_next)(backfill, now))  # Nothing to repeat.
-    run = _build_run(reader, backfill, job, period, checked)
+    run = with_period_key(_build_run(reader, backfill, job, period, checked), period)
     if is_unneeded:
         record = close_execution(run, State.SKIPPED, Reason.NOT_NEEDED, now)
         return Turn(leave_out_next(backfill, now), record)
@@ -102,7 +104,11 @@ def _last_useful_time(check: CheckedNeed) -> Millis:
 
 
 def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedNeed]) -> bool:
-    if period.state is PeriodState.WAIVED or period.reason is Cause.HISTORY_EXPIRED:
+    if _was_decided_since(backfill, period):
+        return True
+    if period.reason is Cause.HISTORY_EXPIRED:
+        return not (backfill.all or backfill.selected)
+    if period.state is PeriodState.WAIVED or period.is_marked:
         return not backfill.all
     if period.state is not PeriodState.DONE or (success := period.decided_by) is None:
         return False
@@ -114,6 +120,14 @@ def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedN
     results = (check.period.decided_by for check in checked if check.period)
     ends = [(run.finished_at or MAX_INSTANT) for run in results if run]
     return success.due > backfill.created_at and all(success.due >= end for end in ends)
+
+
+def _was_decided_since(backfill: Backfill, period: Period) -> bool:
+    """Whether a person has marked a period after the request, or put a repair's into doubt."""
+    if not (period.is_marked or (backfill.repair and period.is_in_doubt)):
+        return False
+    at = period.mark.at if period.mark else period.decided_by and period.decided_by.finished_at
+    return (at or 0) > backfill.created_at
 
 
 def _give_up(
@@ -131,6 +145,16 @@ def _give_up(
     )
 
 
+def find_repair_params(job: Job, period: Period) -> dict[str, str]:
+    """Return the parameters that a repair sends for a period."""
+    before = None if _takes_defaults(job, period.key) or not period.runs else period.runs[0].context
+    return with_defaults(job.spec.params, (before or NO_CONTEXT).params)
+
+
+def _takes_defaults(job: Job, key: PeriodKey) -> bool:
+    return key.is_regular and not job.spec.schedule.is_on_demand
+
+
 def _build_run(
     reader: PeriodReader,
     backfill: Backfill,
@@ -140,7 +164,7 @@ def _build_run(
 ) -> Execution:
     now, key = reader.now, period.key
     before = reader.load_execution(period.runs[0].id) if backfill.repair and period.runs else None
-    if before is None or (key.is_regular and not job.spec.schedule.is_on_demand):
+    if before is None or _takes_defaults(job, key):
         context = update_context(
             with_nominal_time(None, job.spec.schedule, key.time)
             if before is None
@@ -148,6 +172,7 @@ def _build_run(
             params=backfill.params,
             since=None,
             partial=bool(backfill.variant),
+            variant=backfill.variant,
             for_children=backfill.for_children,
         )
     else:

@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from graphlib import TopologicalSorter
 from typing import NamedTuple, TypeAlias
 
+from tocsin.domain.backfills.choices import Choice, list_choices
 from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.domain.backfills.selection import MAX_DOWNSTREAM, Selection
 from tocsin.domain.dependencies.model import Need
@@ -23,7 +24,8 @@ from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.monitors import list_standbys
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_parents, needs_parents
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
+from tocsin.domain.periods.tracking import Entry, is_extra
 from tocsin.domain.schedule.zones import format_local_time
 
 MAX_SEARCHED = 1_000
@@ -36,8 +38,6 @@ AcceptsInput: TypeAlias = Callable[[Job, Execution], bool]
 """Whether a job still accepts the parameters of one of its runs."""
 
 _NodeId: TypeAlias = tuple[str, PeriodKey]
-
-_REPAIRABLE = frozenset({PeriodState.OPEN, PeriodState.IN_PROGRESS, PeriodState.DROPPED})
 
 
 class Leftover(NamedTuple):
@@ -56,6 +56,16 @@ class RepairPlan:
     leftovers: Sequence[Leftover]
     more: bool = False
     """Whether a limit has left open periods to another repair."""
+    choices: Sequence[Choice] = ()
+    is_selected: bool = False
+
+    @property
+    def other_entries(self) -> list[Entry]:
+        """The chain's entries on the list of undone work that it neither runs nor leaves over."""
+        known = {(step.job.id, period.key) for step in self.steps for period in step.wanted}
+        known |= {(job.id, period.key) for job, period, _ in self.leftovers}
+        listed = (choice.entry for choice in self.choices if choice.is_listed)
+        return [entry for entry in listed if (entry.job.id, entry.period.key) not in known]
 
 
 @dataclass(slots=True)
@@ -73,20 +83,24 @@ class _Node:
 
 
 def plan_repair(
-    reader: PeriodReader, job: Job, first: Millis, last: Millis, accepts_input: AcceptsInput
+    reader: PeriodReader,
+    job: Job,
+    span: tuple[Millis, Millis],
+    accepts_input: AcceptsInput,
+    selected: Sequence[Entry] | None = None,
 ) -> RepairPlan:
-    """Plan the repair of ``[first, last]``; raises ``InvalidInput`` for too many jobs."""
-    if (chain := find_descendants(reader, job, MAX_SEARCHED)) is None:
+    """Plan the repair of ``selected`` periods, or else of the open ones in a span of time.
+
+    Raises ``InvalidInput`` for too many jobs.
+    """
+    if (found := find_descendants(reader, job, MAX_SEARCHED)) is None:
         raise _too_many_jobs_error(job, f"has more than {MAX_SEARCHED:,} descendants")
-    planner, more = _Planner(reader, [member for member, _ in chain], accepts_input), False
-    for member, _ in chain:
-        found, is_complete = find_unsettled(reader, member, first, last, MAX_PERIODS)
-        # Open periods go first, so that a long queue cannot crowd them out.
-        found.sort(key=lambda period: (period.state is not PeriodState.OPEN, period.key))
-        others = [period for period in found if not period.key.is_regular]
-        for period in (*(one for one in found if one.key.is_regular), *others[:MAX_OTHERS]):
+    chain = [member for member, _ in found]
+    entries, more = _find_open(reader, chain, *span) if selected is None else (selected, False)
+    planner = _Planner(reader, chain, accepts_input, selected)
+    for member, period in entries:
+        if period.state is not PeriodState.DONE and not period.is_marked:
             planner.add(member, period)
-        more |= not is_complete or any(one.state is PeriodState.OPEN for one in others[MAX_OTHERS:])
     steps, leftovers = planner.finish()
     if len(steps) > MAX_DOWNSTREAM + 1:
         raise _too_many_jobs_error(
@@ -94,15 +108,49 @@ def plan_repair(
         )
     if steps:
         reader.require_history(min(step.scheduled[0] for step in steps))
-    return RepairPlan(steps=steps, leftovers=leftovers, more=more)
+    return RepairPlan(
+        steps=steps,
+        leftovers=leftovers,
+        more=more,
+        choices=list_choices(reader, chain, [Entry(left.job, left.period) for left in leftovers]),
+        is_selected=selected is not None,
+    )
+
+
+def _find_open(
+    reader: PeriodReader, chain: Sequence[Job], first: Millis, last: Millis
+) -> tuple[list[Entry], bool]:
+    """Return what a repair takes without a selection, and whether a limit has left any."""
+    entries: list[Entry] = []
+    more = False
+    for job in chain:
+        found, is_complete = find_unsettled(reader, job, first, last, MAX_PERIODS)
+        # Open periods go first, so that a long queue cannot crowd them out.
+        found.sort(key=lambda period: (period.state is not PeriodState.OPEN, period.key))
+        regular = [period for period in found if period.key.is_regular]
+        others = [
+            period
+            for period in found
+            if not (period.key.is_regular or is_extra(reader, job, period))
+        ]
+        entries += (Entry(job, period) for period in (*regular, *others[:MAX_OTHERS]))
+        more |= not is_complete or any(
+            period.state is PeriodState.OPEN for period in others[MAX_OTHERS:]
+        )
+    return entries, more
 
 
 class _Planner:
     """Collects periods with everything that they need, and sorts out those that cannot run."""
 
     def __init__(
-        self, reader: PeriodReader, chain: Sequence[Job], accepts_input: AcceptsInput
+        self,
+        reader: PeriodReader,
+        chain: Sequence[Job],
+        accepts_input: AcceptsInput,
+        selected: Sequence[Entry] | None,
     ) -> None:
+        self._selected = {(job.id, period.key) for job, period in selected or ()}
         self._reader = reader
         self._accepts_input = accepts_input
         self._nodes: dict[_NodeId, _Node] = {}
@@ -153,7 +201,7 @@ class _Planner:
             is_future = period.reason is Cause.EXPECTED and period.key.time > self._reader.now
             node.waits = is_future or job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}
         else:
-            node.advice = self._find_obstacle(job, period)
+            node.advice = self._find_doubt(job, period) or self._find_obstacle(job, period)
             if needs_parents(job, period):
                 self._add_parents(node)
         key = period.key._replace(variant="")
@@ -161,14 +209,25 @@ class _Planner:
             if not (own := self._load(child, key)).runs and own.reason is Cause.NOT_STARTED:
                 self.add(child, own, node.origin or job.id)
 
-    def _find_obstacle(self, job: Job, period: Period) -> str | None:
+    def _find_doubt(self, job: Job, period: Period) -> str | None:
+        """Return why a period runs only if a person asks for it."""
+        if period.state is PeriodState.WAIVED:
+            return f"A child needs this period. To do it after all, {_how_to_run(job, period)}."
+        if (job.id, period.key) in self._selected:
+            return None
         if period.state is PeriodState.UNCERTAIN:
             how = self._how_to_repeat(job, period)
-            return f"Check whether the target did this work. If not, {how}."
+            return f"Check whether the target did this work. If so, mark it as done. If not, {how}."
+        how = _how_to_run(job, period)
         if period.state is PeriodState.UNKNOWN:
-            return f"Tocsin cannot tell whether this was done. If not, {_how_to_run(job, period)}."
-        if period.state not in _REPAIRABLE:
-            return f"A child needs this period. To do it after all, {_how_to_run(job, period)}."
+            return f"Tocsin cannot tell whether this was done. If not, {how}."
+        if period.is_in_doubt or (self._selected and period.status is Status.CHECK):
+            return f"Check whether this work is still needed. If not, mark it. If so, {how}."
+        if period.was_never_due or period.state is PeriodState.DONE:
+            return f"A child needs this period. To do it after all, {how}."
+        return None
+
+    def _find_obstacle(self, job: Job, period: Period) -> str | None:
         if job.status is JobStatus.PAUSED:
             return "Resume the job, and repair again."
         if job.status not in {JobStatus.ACTIVE, JobStatus.COMPLETED}:
@@ -262,7 +321,9 @@ class _Planner:
             parents = (self._nodes[parent_id] for _, parent_id in node.parents)
             period = node.period
             never_ran = (
-                period.state is PeriodState.WAIVED or period.reason is Cause.SCHEDULE_CHANGED
+                (period.state is PeriodState.WAIVED and not period.is_marked)
+                or period.reason is Cause.SCHEDULE_CHANGED
+                or period.reason is Cause.NO_RUN
             )
             is_inside = never_ran and period.key.time < end
             if is_inside and not any(parent.advice or parent.waits for parent in parents):

@@ -22,10 +22,10 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
     causes = []
     if backfill.running and now > backfill.progress_at + backfill.patience:
         causes.append(f"The backfill is stalled, waiting for {_describe_wait(backfill)}")
-    if backfill.failures:
+    if failures := [failure for failure in backfill.failures if not failure.reported]:
         if not backfill.running and backfill.remaining:
             causes.append("The backfill has stopped after too many failures")
-        first = backfill.failures[0]
+        first = failures[0]
         period = format_local_time(first.fire_time, backfill.timezone)
         causes.append(f"The run for {period} failed: {first.error}")
     if not causes or not is_watched(backfill, job):

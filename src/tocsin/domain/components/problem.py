@@ -84,7 +84,7 @@ PROBLEM_KINDS: dict[str, ProblemKind] = {}
 def job_of_component(name: str) -> str | None:
     """Return the name of the job that a component such as ``backfill/load`` belongs to, if any."""
     component, _, job = name.partition("/")
-    of_jobs = BACKFILL_FAILING, JOB_RETIRED, DELIVERY_REFUSED
+    of_jobs = BACKFILL_FAILING, JOB_RETIRED, DELIVERY_REFUSED, PARENT_INCOMPLETE
     return job if any(kind.component == component for kind in of_jobs) else None
 
 
@@ -120,3 +120,5 @@ DELIVERIES_UNATTRIBUTED = _register("deliveries_unattributed", "node", critical=
 SSO_RULE_REFUSED = _register("sso_rule_refused", "sso", critical=True)
 BATCH_UNFINISHED = _register("batch_unfinished", "batch", critical=True, after=MINUTE)
 BACKFILL_FAILING = _register("backfill_failing", "backfill", critical=True, after=MINUTE)
+WORK_DROPPED = _register("work_dropped", "undone", critical=False, after=MINUTE)
+PARENT_INCOMPLETE = _register("parent_incomplete", "dependency", critical=False)

@@ -9,7 +9,7 @@ from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Need, ParentWait
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context
-from tocsin.domain.instant import DAY, SECOND, Millis
+from tocsin.domain.instant import DAY, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Job, JobSpec
 from tocsin.domain.periods.identity import PeriodKey, find_trigger_id
 from tocsin.domain.periods.parents import Standing, check_parents
@@ -18,6 +18,9 @@ from tocsin.domain.value import Value
 
 LAST_RUN_WAIT: Millis = DAY
 """The default ``wait`` of a run that no scheduled time follows."""
+
+HOLD_RECHECK: Millis = MINUTE
+"""How often a run that a repair holds is checked. Each step of the repair wakes it too."""
 
 PLANNED_ON_TIME: Millis = 5 * SECOND
 """A run that is created later, as after an outage, gets its whole wait from then."""
@@ -111,6 +114,10 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
     }
     if Standing.NOT_NEEDED in standings:
         outcome = Outcome.NOT_NEEDED
+    elif not wait.unmet and _is_held(reader, job, key, wait):
+        check_at = now + HOLD_RECHECK
+        held = replace(wait, until=max(until, check_at))
+        return Decision(outcome=Outcome.WAIT, wait=held, check_at=check_at)
     elif not wait.unmet:
         outcome = Outcome.START
     elif until <= now and not follows_retries and reader.deadlines_apply():
@@ -119,6 +126,12 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
         outcome = Outcome.WAIT
     checks = (check.check_at for check in checked if check.check_at and not check.need.met)
     return Decision(outcome=outcome, wait=wait, check_at=min([until, *checks]))
+
+
+def _is_held(reader: PeriodReader, job: Job, key: PeriodKey, wait: ParentWait) -> bool:
+    """Whether a repair that found a run waiting has yet to do an earlier period of its job."""
+    repair = reader.find_running_repair(job)
+    return repair is not None and wait.since <= repair.created_at and (repair.next_key or key) < key
 
 
 def find_wait_end(run: Execution, spec: JobSpec, since: Millis) -> Millis:

@@ -5,6 +5,7 @@ from collections.abc import Set as AbstractSet
 
 from tocsin.domain.alerts.job_deadlines import needs_deadline
 from tocsin.domain.alerts.job_signals import is_miss
+from tocsin.domain.backfills.model import is_failed_repair
 from tocsin.domain.executions.missed_runs import is_excused
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
@@ -56,7 +57,9 @@ class Outcomes:
             counts.add(run)
             if run.original_fire_time is not None:
                 self.reruns.append(run)
-                if run.trigger is _BACKFILL and not (state is _SUCCEEDED and counts_for_job(run)):
+                if run.trigger is _BACKFILL and not (
+                    counts_for_job(run) if state is _SUCCEEDED else is_failed_repair(run)
+                ):
                     continue
             elif run.context is not None and run.context.since is not None:
                 self.reruns.append(run)

@@ -66,7 +66,7 @@ class Reason(StrEnum):
     NOT_NEEDED = "not_needed"
     """The monitor of a standby has reported the run."""
     SUPERSEDED = "superseded"
-    """A user started another run for the same period."""
+    """A user started another run for the same period, or marked it."""
 
 
 class ErrorKind(StrEnum):
@@ -208,6 +208,11 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
     def nominal_time(self) -> Millis:
         """The ``logical_time`` before a calendar moved it."""
         return (self.context and self.context.nominal_time) or self.logical_time
+
+    @property
+    def period_key(self) -> str:
+        """The key that a period's runs share until it is done, so a receiver can drop repeats."""
+        return (self.context and self.context.period_key) or self.id
 
     @property
     def first_started_attempt(self) -> Attempt | None:

@@ -40,7 +40,15 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     covers: tuple[Series, ...] | None = None
     """If the job has parents, the earlier periods in the run's window for which they were done."""
     repair: bool = False
-    """Whether a repair started the run. It only changes how the run is labelled."""
+    """Whether a repair started the run."""
+    variant: str = ""
+    """That of its period, if it has custom parameters."""
+    extra: bool | None = None
+    """Of a scheduled job's trigger: whether it has no date, custom inputs or delivery."""
+    at_most_once: bool | None = None
+    """The delivery mode of its call, if an edit has changed the job's since."""
+    period_key: str | None = None
+    """The value of ``Tocsin-Period-Key``, if that is not the run's id."""
 
 
 NO_CONTEXT = RunContext()

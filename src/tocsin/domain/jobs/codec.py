@@ -127,6 +127,7 @@ _encode_spec, _decode_spec = struct_codec(
         "params",
         "retention",
         "success_retention",
+        "track",
         "managed_by",
     ),
 )

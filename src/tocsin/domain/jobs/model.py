@@ -49,6 +49,13 @@ class Overlap(StrEnum):
     REPLACE = "replace"
 
 
+class Track(StrEnum):
+    """Whether each period of a job matters, and so is listed while it is not done."""
+
+    EVERY = "every"
+    LATEST = "latest"
+
+
 class DeliveryMode(StrEnum):
     """Whether an attempt with an unknown outcome is retried."""
 
@@ -91,6 +98,8 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
     retention: Duration | None = None
     success_retention: Duration | None = None
     """How long its executions, and its successes, are kept; ``None`` for the server's setting."""
+    track: Track | None = None
+    """``None`` leaves it to ``find_track``."""
     params: Mapping[str, Parameter] = field(default_factory=dict)
     after: tuple[Parent, ...] = ()
     """The jobs and monitors that each scheduled run waits for."""

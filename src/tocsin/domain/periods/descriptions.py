@@ -17,8 +17,11 @@ _WORDS: Mapping[str, str] = {
     Cause.SCHEDULE_CHANGED: "The job had another schedule at this time.",
     Cause.BEFORE_CREATION: "This is before its creation.",
     Cause.NOT_STARTED: "It starts when its first parent has succeeded.",
-    Cause.NO_RUN: "It has no run: the job was paused, or had another schedule.",
-    Reason.MISFIRE: "It was noticed too late, and the misfire policy skipped it.",
+    Cause.NO_RUN: "The job was paused at this time, or not scheduled for it.",
+    Cause.PAUSED_BY_RULE: "An alert rule had paused the job after repeated failures.",
+    Cause.EXTRA_RUN: "A run that was started by hand has succeeded since, and may have done this.",
+    Cause.BACKFILL_CANCELLED: "Its run failed, and somebody cancelled the backfill or repair.",
+    Reason.MISFIRE: "Tocsin was down or too late at this time, and has no record of a run.",
     Reason.OVERLAP: "It was skipped because the previous run had not finished.",
     Reason.QUEUE_FULL: "It was skipped because too many runs were queued.",
     Reason.PAUSED: "A pause stopped it.",
@@ -39,9 +42,15 @@ def describe_period(period: Period) -> str:
     run, reason = period.decided_by, period.reason
     wait = None if run is None else run.parent_wait
     is_done = period.state is PeriodState.DONE
+    if period.is_marked and (mark := period.mark):
+        return f"{mark.by} marked it as {mark.kind}" + (f": {mark.note}" if mark.note else ".")
+    if period.was_dropped_by_outage:
+        return _WORDS[Reason.MISFIRE]
     if reason is Cause.RUNNING:
         is_waiting = run is not None and run.state is State.PENDING
         return "A run waits for its turn." if is_waiting else "A run is in progress."
+    if reason is Cause.WAITING and wait and wait.needs and not wait.unmet:
+        return "Its run waits for its turn."
     if reason is Cause.WAITING:
         return f"Its run waits for {describe_unmet(wait)}."
     if reason is Cause.BLOCKED:

@@ -1,15 +1,19 @@
 """Which period a run belongs to."""
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from hashlib import blake2b
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 from tocsin.domain.executions.model import Execution, TriggerKind, execution_id, fire_time_from_id
 from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import JobSpec
 from tocsin.domain.jobs.parameters import with_defaults
+
+_UUID = "[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_ID = re.compile(f"p([0-9]{{1,14}})(?:_({_UUID})?(?:_([0-9a-z-]{{1,36}}))?)?")
 
 
 class PeriodKey(NamedTuple):
@@ -26,6 +30,17 @@ class PeriodKey(NamedTuple):
     def is_regular(self) -> bool:
         """Whether the time alone identifies the period."""
         return not (self.trigger_id or self.variant)
+
+    @property
+    def id(self) -> str:
+        """The text by which the API names the period."""
+        return f"p{self.time}_{self.trigger_id}_{self.variant}".rstrip("_")
+
+    @classmethod
+    def from_id(cls, text: str) -> Self | None:
+        """Read an ``id``; return ``None`` for any other text."""
+        match = _ID.fullmatch(text)
+        return None if match is None else cls(int(match[1]), match[2] or "", match[3] or "")
 
     def first_run_ids(self, job_id: str) -> tuple[str, ...]:
         """Return the ids that the run which began the period can have."""
@@ -62,7 +77,8 @@ def period_key(spec: JobSpec, run: Execution, first: Execution | None = None) ->
     if first.input is not None:
         return PeriodKey(time, variant=first.retry_of or first.id)
     # The run stays custom even if an edit has since made its parameters the defaults.
-    variant = params_variant(spec, (first.context or NO_CONTEXT).params)
+    context = first.context or NO_CONTEXT
+    variant = context.variant or params_variant(spec, context.params)
     return PeriodKey(time, variant=variant or "custom")
 
 

@@ -21,8 +21,6 @@ MAX_BATCHES = 100
 LISTED_BATCHES = 3
 """A page of a list examines at most this many batches, and may then be short."""
 
-MAX_COUNTED = 100
-
 
 class PeriodPage(NamedTuple):
     """Some periods, newest first."""
@@ -57,12 +55,6 @@ def list_periods(
         if number == LISTED_BATCHES:
             return PeriodPage(items, following)
     return PeriodPage(items, None)
-
-
-def count_open_periods(reader: PeriodReader, job: Job) -> int:
-    """Count a job's open and uncertain periods, up to ``MAX_COUNTED``."""
-    states, end = {PeriodState.OPEN, PeriodState.UNCERTAIN}, PeriodKey(reader.now + 1)
-    return len(list_periods(reader, job, 0, end, limit=MAX_COUNTED, states=states).items)
 
 
 def find_unsettled(

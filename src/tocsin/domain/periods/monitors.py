@@ -2,7 +2,13 @@
 
 from collections.abc import Sequence
 
-from tocsin.domain.dependencies.pairing import LinkedParent, find_standby_time, period_of_run
+from tocsin.domain.dependencies.pairing import (
+    LinkedParent,
+    find_standby_time,
+    period_of_run,
+    period_schedule,
+)
+from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.executions.model import Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
@@ -10,8 +16,10 @@ from tocsin.domain.monitors.deadlines import miss_deadline
 from tocsin.domain.monitors.due_times import run_deadline
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Mark, MarkKind
 from tocsin.domain.periods.reader import MonitorRecord, PeriodReader
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.state import Cause, Period, PeriodState, apply_mark
+from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.sources.deadlines import hold_deadline
 
 MAX_CHILDREN = 1_000
@@ -35,10 +43,32 @@ def load_monitor_periods(
     if not times:
         return {}
     record = reader.load_monitor_record(parent, min(times), max(times))
-    return {
-        time: _with_standbys(reader, parent, _derive(reader, parent, time, record))
-        for time in times
-    }
+    marks, periods = reader.load_marks(parent.id, min(times), max(times)), {}
+    for time in times:
+        period = _with_standbys(reader, parent, _derive(reader, parent, time, record))
+        mark = None if period.state is PeriodState.DONE else marks.get(period.key)
+        periods[time] = apply_mark(period, mark) if mark else period
+    return periods
+
+
+def require_markable(
+    reader: PeriodReader, parent: LinkedParent, keys: Sequence[PeriodKey], mark: Mark
+) -> None:
+    """Like ``select_for_mark``, for a monitor."""
+    if parent.subject is None or (schedule := period_schedule(parent.subject)) is None:
+        raise InvalidInput.of("periods", "exist only for a monitor with fixed times, such as cron")
+    periods = load_monitor_periods(reader, parent, [key.time for key in keys])
+    for key in keys:
+        name, period = format_local_time(key.time, schedule.timezone), periods[key.time]
+        is_reached = key.time <= (schedule.next_after(reader.now) or reader.now)
+        if not (key.is_regular and is_reached and schedule.fires_at(key.time)):
+            raise InvalidInput.of("periods", f"{name} is neither a past period nor the next one")
+        if period.reason is Cause.RUNNING:
+            message = f"the period {name} has a run in progress; wait for its end, or cancel it"
+            raise Conflict(message, code="not_final")
+        if period.reason is Cause.SUCCEEDED and mark.kind is not MarkKind.DONE:
+            message = f"the period {name} has succeeded, so it cannot be skipped"
+            raise Conflict(message, code="already_done")
 
 
 def _derive(

@@ -229,7 +229,12 @@ def _check_standby(reader: PeriodReader, need: Need, parent: LinkedParent) -> Ch
         need.period is not None
         and need.period in reader.load_monitor_record(parent, need.period, need.period).results
     )
-    if has_run or (is_missed and _is_excused(parent, need, missed_at or 0, reader.now)):
+    is_marked = need.period is not None and reader.load_marks(parent.id, need.period, need.period)
+    if (
+        has_run
+        or is_marked
+        or (is_missed and _is_excused(parent, need, missed_at or 0, reader.now))
+    ):
         standing = Standing.NOT_NEEDED
     elif missed_at is None:
         standing = Standing.AWAITED

@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 from typing import NamedTuple, Protocol
 
+from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.dependencies.pairing import LinkedParent
 from tocsin.domain.executions.model import Execution
@@ -11,6 +12,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.periods.state import Period
 from tocsin.domain.sources.model import Source
@@ -61,6 +63,21 @@ class PeriodReader(Protocol):
 
     def load_execution(self, execution_id: str) -> Execution | None:
         """Return an execution with its body."""
+
+    def load_job(self, job_id: str) -> Job | None:
+        """Return a job as it is now."""
+
+    def load_marks(self, subject_id: str, first: Millis, last: Millis) -> Mapping[PeriodKey, Mark]:
+        """Return the marks of a job's or monitor's periods in ``[first, last]``."""
+
+    def list_entries(self, job: Job) -> Sequence[PeriodKey]:
+        """Return a job's periods that are on the list of undone work, oldest first."""
+
+    def has_trigger_url(self, job: Job) -> bool:
+        """Whether a job accepts deliveries."""
+
+    def find_running_repair(self, job: Job) -> Backfill | None:
+        """Return a job's part of a repair that has not ended."""
 
     def first_unplanned(self, job: Job) -> Millis | None:
         """Return the fire time of a job's timer."""

@@ -5,9 +5,10 @@ open until they are repaired.
 """
 
 from collections.abc import Sequence
+from contextlib import suppress
 
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import PeriodState
@@ -20,10 +21,22 @@ def makes_up_for(
 ) -> bool:
     """Whether each of a job's failed runs is for a success's period, an earlier or a done one."""
     keys = reader.find_periods_of(job, [success, *failures])
-    later = {keys[run.id] for run in failures if keys[run.id].time > keys[success.id].time}
-    return all(
-        period.state is PeriodState.DONE for period in reader.load_periods(job, later).values()
-    )
+    time = following = keys[success.id].time
+    with suppress(ValueError):  # An unknown time zone.
+        following = job.spec.schedule.next_after(time) or MAX_INSTANT
+    later = {
+        keys[run.id]
+        for run in failures
+        # An extra run is another try of the work that was due last.
+        if keys[run.id].time > (following if run.context and run.context.extra else time)
+    }
+    periods = reader.load_periods(job, later).values()
+    return all(period.state is PeriodState.DONE or period.is_marked for period in periods)
+
+
+def can_recover(job: Job, run: Execution) -> bool:
+    """Whether a run or a mark counts as a success of its job's usual work."""
+    return run.state is State.SUCCEEDED and (job.spec.schedule.is_on_demand or not run.is_custom)
 
 
 def backfill_counts(
@@ -42,7 +55,11 @@ def backfill_counts(
         return True
     key = reader.find_periods_of(job, [success])[success.id]
     runs = reader.load_periods(job, [key])[key].runs
-    own = [run for run in runs if run.trigger is not TriggerKind.BACKFILL]
+    own = [
+        run
+        for run in runs
+        if run.trigger is not TriggerKind.BACKFILL or (run.is_repair and run.state is State.FAILED)
+    ]
     return own[0].state is not State.SUCCEEDED if own else skipped is not None
 
 

@@ -4,8 +4,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
+from msgspec.structs import replace
+
 from tocsin.domain.claims.misfire_and_overlap import fire_times_until, range_matches_schedule
-from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import (
     NO_CONTEXT,
     RunContext,
@@ -87,10 +89,12 @@ def select_undone(repeats: Sequence[Repeat], accepted_until: Millis | None) -> l
 
 
 def find_covering_run(period: Period, accepted_until: Millis | None = None) -> Execution | None:
-    """Return the run that has done a period, is doing it, or may have done it.
+    """Return the run that has done a period, is doing it, may have done it, or was marked.
 
     Only naming the period runs it again. For ``accepted_until``, see ``Period.is_withheld``.
     """
+    if period.is_marked:
+        return next(iter(period.runs), None)
     is_covered = period.state in {PeriodState.DONE, PeriodState.IN_PROGRESS}
     return period.decided_by if is_covered or period.is_withheld(accepted_until) else None
 
@@ -120,12 +124,26 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         wait=None,
         covers=None,
         repair=False,
+        at_most_once=None,
+        variant=key.variant if before.input is None else "",
         trigger_id=key.trigger_id,
         origin=period.origin,
         partial=context.partial and not key.is_regular,
         # The period stays the usual one, even if a default has been edited since.
         for_children=context.for_children or (key.is_regular and bool(context.params)),
     )
+
+
+def with_period_key(run: Execution, period: Period) -> Execution:
+    """Give a new run of a period the key of the runs before it, unless it repeats done work."""
+    key, own = period.key, (before for before in period.runs if not before.skipped_count)
+    first = execution_id(run.job_id, key.time, key.trigger_id + key.variant)
+    kept = (
+        None
+        if period.state is PeriodState.DONE
+        else next((before.period_key for before in own), first)
+    )
+    return replace(run, context=update_context(run.context, period_key=kept))
 
 
 def is_range_lost(execution: Execution, job: Job) -> bool:

@@ -4,11 +4,15 @@ from collections.abc import Sequence
 from enum import StrEnum
 from operator import itemgetter
 
+from msgspec.structs import replace
+
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
-from tocsin.domain.instant import MAX_INSTANT, Millis
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.instant import MAX_INSTANT, MINUTE, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Mark, MarkKind
 from tocsin.domain.value import Value
 
 
@@ -22,6 +26,17 @@ class PeriodState(StrEnum):
     WAIVED = "waived"
     UNKNOWN = "unknown"
     DROPPED = "dropped"
+
+
+class Status(StrEnum):
+    """What a period's state and its reason mean for a person."""
+
+    IN_PROGRESS = "in_progress"
+    DONE = "done"
+    SKIPPED = "skipped"
+    CHECK = "check"
+    """Tocsin cannot know whether the work is done, or still wanted."""
+    NOT_DONE = "not_done"
 
 
 class Cause(StrEnum):
@@ -43,6 +58,20 @@ class Cause(StrEnum):
     BEFORE_CREATION = "before_creation"
     NOT_STARTED = "not_started"
     NO_RUN = "no_run"
+    PAUSED_BY_RULE = "paused_by_rule"
+    MARKED = "marked"
+    EXTRA_RUN = "extra_run"
+    BACKFILL_CANCELLED = "backfill_cancelled"
+
+
+_STATUS_OF_STATE = {
+    PeriodState.IN_PROGRESS: Status.IN_PROGRESS,
+    PeriodState.DONE: Status.DONE,
+    PeriodState.WAIVED: Status.SKIPPED,
+    PeriodState.UNCERTAIN: Status.CHECK,
+    PeriodState.UNKNOWN: Status.CHECK,
+}
+_BY_OVERLAP = frozenset({Reason.OVERLAP, Reason.REPLACED})
 
 
 class Evidence(Value, frozen=True, kw_only=True):
@@ -58,6 +87,8 @@ class Evidence(Value, frozen=True, kw_only=True):
     """Whether retention may have deleted a success for its time."""
     rescheduled: bool = False
     """Whether the job ran around its time under another schedule."""
+    paused_by_rule: bool = False
+    mark: Mark | None = None
 
 
 class Period(Value, frozen=True, kw_only=True):
@@ -72,6 +103,62 @@ class Period(Value, frozen=True, kw_only=True):
     """The execution that gives it its state. With a window or a standby, that is none of them."""
     check_at: Millis | None = None
     """When its state may change although no run has ended."""
+    mark: Mark | None = None
+    """Its mark, if that gives it its state."""
+
+    @property
+    def status(self) -> Status:
+        """Which of the five states people see."""
+        if status := _STATUS_OF_STATE.get(self.state):
+            return status
+        if self.is_in_doubt or self.was_dropped_by_outage or self.reason is Reason.CHANGED:
+            return Status.CHECK
+        return (
+            Status.SKIPPED if self.was_never_due or self.reason in _BY_OVERLAP else Status.NOT_DONE
+        )
+
+    @property
+    def is_undone(self) -> bool:
+        """Whether it needs a run or a person's decision."""
+        return self.status in {Status.NOT_DONE, Status.CHECK}
+
+    @property
+    def is_marked(self) -> bool:
+        """Whether a person has settled it."""
+        return self.reason is Cause.MARKED
+
+    @property
+    def is_covered(self) -> bool:
+        """Whether no new window may include it."""
+        return self.is_marked or self.state in {PeriodState.DONE, PeriodState.UNCERTAIN}
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether it is open, but a person may have done its work or given it up."""
+        if self.reason is Cause.CANCELLED and (run := self.decided_by):
+            return run.first_started_attempt is None and (
+                run.owner is None or (run.finished_at or 0) < run.due
+            )
+        return self.mark is not None and not self.mark.settles
+
+    @property
+    def was_never_due(self) -> bool:
+        """Whether its time came before the job's creation, or during a person's pause."""
+        if self.reason is Reason.PAUSED:
+            return all(run.fire_time > (run.finished_at or 0) for run in self.runs)
+        return self.reason is Cause.BEFORE_CREATION or self.reason is Cause.NO_RUN
+
+    @property
+    def was_dropped_by_outage(self) -> bool:
+        """Whether it was noticed too late, or gave way to another run while the job caught up."""
+        if self.reason not in _BY_OVERLAP or (run := self.decided_by) is None:
+            return self.reason is Reason.MISFIRE
+        if wait := run.parent_wait:
+            return (
+                not (run.context and run.context.origin)
+                and wait.since - run.fire_time > 10 * MINUTE
+            )
+        return run.state is State.SKIPPED and (run.finished_at or 0) - run.due > MINUTE
 
     @property
     def awaits_parents(self) -> bool:
@@ -122,6 +209,9 @@ NO_RESPONSE = frozenset(
         ErrorKind.RUNNER_LOST,
     }
 )
+GATEWAY_ERRORS = (502, 504)
+"""With these, a proxy says that the application has not responded, and so may still be at work."""
+
 ABORTS = frozenset({Reason.REQUESTED, Reason.REPLACED})
 """The reasons for which a call in progress is cancelled."""
 
@@ -130,7 +220,28 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
     """Return the state of a job's period."""
     runs = sorted(evidence.runs, key=creation_order, reverse=True)
     state, reason, run = _find_state(job, key, runs, evidence)
-    return Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
+    period = Period(key=key, state=state, reason=reason, runs=runs, decided_by=run)
+    if (
+        (mark := evidence.mark) is None
+        or state is PeriodState.DONE
+        or any(run.live for run in runs)
+    ):
+        return period
+    later = [run for run in runs if (run.finished_at or 0) > mark.at]
+    if any(has_failed(run) or has_unknown_outcome(job, run) for run in later):
+        state, reason, run = _find_state(job, key, later, replace(evidence, mark=None))
+        return replace(period, state=state, reason=reason, decided_by=run)
+    if mark.settles:
+        return period if reason is Cause.EXPECTED else apply_mark(period, mark)
+    if period.status is not Status.NOT_DONE:
+        return period
+    return replace(period, state=PeriodState.OPEN, reason=Cause(mark.kind), mark=mark)
+
+
+def apply_mark(period: Period, mark: Mark) -> Period:
+    """Return a period as a person has settled it."""
+    state = PeriodState.DONE if mark.kind is MarkKind.DONE else PeriodState.WAIVED
+    return Period(key=period.key, state=state, reason=Cause.MARKED, runs=period.runs, mark=mark)
 
 
 def _find_state(
@@ -184,6 +295,8 @@ def _find_undone_state(
             return PeriodState.OPEN, Cause.CANCELLED, run
         if run.state is State.SKIPPED and run.reason in {Reason.REQUESTED, Reason.NOT_NEEDED}:
             return PeriodState.WAIVED, run.reason, run
+    if evidence.paused_by_rule and not (evidence.rescheduled or evidence.expired):
+        return PeriodState.DROPPED, Cause.PAUSED_BY_RULE, next(iter(runs), None)
     if not is_complete:
         return PeriodState.UNKNOWN, Cause.HISTORY_EXPIRED, None
     if runs:
@@ -222,9 +335,13 @@ def has_given_up(job: Job, run: Execution) -> bool:
 
 def has_unknown_outcome(job: Job, run: Execution) -> bool:
     """Whether a call that must not be repeated may have done its work."""
-    if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE:
+    recorded = (run.context or NO_CONTEXT).at_most_once
+    if not (job.spec.delivery is DeliveryMode.AT_MOST_ONCE if recorded is None else recorded):
         return False
     if run.reason in ABORTS and run.owner is not None:
         return True  # It was aborted, and its attempt may not be stored.
     last = run.attempts[-1] if run.attempts else None
-    return last is not None and last.started and last.sent and last.error_kind in NO_RESPONSE
+    if last is None or not (last.started and last.sent and last.error_kind):
+        return False
+    was_killed = last.error_kind is ErrorKind.EXIT and "signal" in (last.details or ())
+    return was_killed or last.error_kind in NO_RESPONSE or last.http_status in GATEWAY_ERRORS

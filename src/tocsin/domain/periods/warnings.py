@@ -6,15 +6,12 @@ from contextlib import suppress
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobView
-from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.jobs.model import Job, JobStatus, Track
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.listing import UNSETTLED
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Cause, PeriodState
+from tocsin.domain.periods.tracking import find_latest_period, find_track
 from tocsin.domain.schedule.zones import format_local_time, local_day
-
-_RUNS_READ = 20
-"""A trigger examines only this many of the job's newest unsuccessful runs."""
 
 
 def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
@@ -34,15 +31,15 @@ def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]
         return [f"this run repeats {_name(job, [period.key.time])}, which {problem}"]
     if job.spec.schedule.is_on_demand or job.spec.target.uses_since:
         return []
-    keys, _ = reader.find_keys(job, 0, reader.now, limit=_RUNS_READ, unsettled=True)
-    undone = [
-        period.key.time
-        for period in reader.load_periods(job, [key for key in keys if key.is_regular]).values()
-        if period.state in UNSETTLED and period.reason is not Cause.RUNNING
-    ]
-    if not undone:
+    latest = find_latest_period(reader, job)
+    if latest is None or not (latest.is_undone or latest.awaits_parents):
         return []
-    return [f"this run does not do {_name(job, undone)}, which needs a repair"]
+    if find_track(reader, job) is Track.LATEST and not latest.awaits_parents:
+        return []
+    return [
+        f"this run does not count for {_name(job, [latest.key.time])}; if it does that work, "
+        "mark the period as done afterwards"
+    ]
 
 
 def find_dropped(ended: Sequence[Execution], now: Millis) -> set[Millis]:

@@ -29,8 +29,6 @@ MAX_COVERED = 1_000
 MAX_SEARCHED = 100
 """How many of the newest runs may move the start of a first or late window."""
 
-_COVERED = frozenset({PeriodState.DONE, PeriodState.UNCERTAIN})
-
 
 def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Execution:
     """Record, as a run begins, the periods in its window that the job's parents have done."""
@@ -38,7 +36,7 @@ def bind_covered_periods(reader: PeriodReader, run: Execution, job: Job) -> Exec
     if context.since is None or context.covers is not None or run.is_custom:
         return run
     times, blocked = set(), set()
-    for period in _load_periods_between(reader, job, context.since, run.logical_time):
+    for period in load_periods_between(reader, job, context.since, run.logical_time):
         checked = check_period(reader, job, period)
         if any(check.standing is not Standing.MET for check in checked):
             blocked.add(period.key.time)
@@ -54,7 +52,10 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
     keys, _ = reader.find_keys(job, floor + 1, before - 1, limit=MAX_SEARCHED)
     covered = _select_covered(reader, job, keys)
     # A later window may be from a wrong clock.
-    return max((one.key.time for one in covered if one.decided_by in one.runs), default=floor)
+    return max(
+        (one.key.time for one in covered if one.is_marked or one.decided_by in one.runs),
+        default=floor,
+    )
 
 
 def is_overtaken(run: Execution, period: Period) -> bool:
@@ -62,7 +63,7 @@ def is_overtaken(run: Execution, period: Period) -> bool:
 
     A user's ``--for`` or custom run starts regardless. ``period`` is as it would be without it.
     """
-    if period.state not in _COVERED or run.trigger is TriggerKind.MANUAL or run.is_custom:
+    if not period.is_covered or run.trigger is TriggerKind.MANUAL or run.is_custom:
         return False
     ended_at = period.decided_by and period.decided_by.finished_at
     return (ended_at or 0) > creation_order(run)[0]
@@ -90,7 +91,7 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     # New windows begin after that call, so only reruns can do its time. A retry or repair takes as
     # much of it as no other run has taken.
     start = window[0] if run.retry_of else max(window[0], start)
-    earlier = _load_periods_between(reader, job, start, end)
+    earlier = load_periods_between(reader, job, start, end)
     return max((one.key.time for one in earlier if _is_taken_from(call, one)), default=start)
 
 
@@ -113,7 +114,7 @@ def _select_covered(reader: PeriodReader, job: Job, keys: Iterable[PeriodKey]) -
     return [
         period
         for period in reader.load_periods(job, usual).values()
-        if period.state in _COVERED
+        if period.is_covered
         and (
             period.key.is_regular
             or period.reason is Cause.WINDOW
@@ -124,8 +125,8 @@ def _select_covered(reader: PeriodReader, job: Job, keys: Iterable[PeriodKey]) -
 
 def _is_taken_from(call: Execution, period: Period) -> bool:
     """Whether another run is doing a period in a call's window, or may have done it since."""
-    if period.state not in _COVERED:
-        return period.state is PeriodState.IN_PROGRESS
+    if period.is_marked or not period.is_covered:
+        return period.is_marked or period.state is PeriodState.IN_PROGRESS
     run = period.decided_by
     return run is not None and run.id != call.id and (run.finished_at or 0) >= call.fire_time
 
@@ -144,7 +145,7 @@ def add_uncertain_times(
     return KeyPage(keys, first)
 
 
-def _load_periods_between(
+def load_periods_between(
     reader: PeriodReader, job: Job, since: Millis, end: Millis
 ) -> list[Period]:
     """Load the newest periods of the usual work between two times, oldest first."""

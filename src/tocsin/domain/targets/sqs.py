@@ -17,7 +17,7 @@ STANDARD_ATTRIBUTES = ("Idempotency-Key", "Tocsin-Job-Name", "Tocsin-Fire-Time",
 """The standard headers that are sent as message attributes, of which SQS allows only ten."""
 
 MAX_ATTRIBUTES = 10 - len(STANDARD_ATTRIBUTES)
-"""How many headers a job can add. ``Tocsin-Period`` is sent only if they leave room for it."""
+"""How many headers a job can add. Those of the period are sent only if they leave room."""
 
 
 class SqsTarget(MessageTarget, frozen=True, kw_only=True):

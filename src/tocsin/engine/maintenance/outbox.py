@@ -16,7 +16,7 @@ from tocsin.domain.alerts.incident_state import build_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import StoreError
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.periods.listing import count_open_periods
+from tocsin.domain.periods.tracking import count_unattended_entries
 from tocsin.domain.ui_links import page_url
 from tocsin.engine.clock import Clock
 from tocsin.engine.notifier_port import NotificationError, Notifier
@@ -179,7 +179,7 @@ class Outbox:
         counts: dict[str, int] = {}
         try:
             for job in (await self._store.get_jobs(ids)).values() if ids else ():
-                count = partial(count_open_periods, job=job)
+                count = partial(count_unattended_entries, job=job)
                 counts[job.id] = await self._store.read_periods(count, now=self._clock.now())
         except Exception:
             log.exception("alert.periods_not_counted", incident=incident.number)

@@ -11,6 +11,7 @@ from tocsin.services.common.local_times import FORMS, read_local_range
 from tocsin.services.common.schemas import RepeatUncertain
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.parameters import ParamValue
+from tocsin.services.periods.references import PeriodRef
 
 _Bound = Annotated[str, Field(max_length=64, examples=["2026-12-01"])]
 
@@ -40,6 +41,18 @@ BackfillIn = TypedDict(
 BackfillIn.__doc__ = "A range of a job's past scheduled times."
 with_config(STRICT)(BackfillIn)
 
+
+@with_config(STRICT)
+class SelectedPeriodIn(TypedDict, total=False):
+    """A period to repair."""
+
+    job: Annotated[
+        str | None,
+        Field(max_length=100, description="An id or name; by default the job in the path."),
+    ]
+    period: Required[PeriodRef]
+
+
 RepairIn = TypedDict(
     "RepairIn",
     {
@@ -48,10 +61,18 @@ RepairIn = TypedDict(
             Field(description=f"Included: {FORMS}, in the job's time zone. By default no limit."),
         ],
         "to": Annotated[_Bound | None, Field(description="Included too; by default now.")],
+        "periods": Annotated[
+            list[SelectedPeriodIn] | None,
+            Field(
+                max_length=5_000,
+                description="Instead of a range, runs these periods, even if they need a check, "
+                "and the periods of parents that they need and that are not done.",
+            ),
+        ],
     },
     total=False,
 )
-RepairIn.__doc__ = "The range in which a repair searches for open periods."
+RepairIn.__doc__ = "The range in which a repair searches for open periods, or a selection."
 with_config(STRICT)(RepairIn)
 
 

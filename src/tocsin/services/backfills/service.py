@@ -1,5 +1,7 @@
 """Previewing, starting, listing and cancelling backfills and repairs."""
 
+import dataclasses
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol
@@ -19,6 +21,7 @@ from tocsin.domain.backfills.selection import (
     select_periods,
 )
 from tocsin.domain.errors import Conflict, Forbidden, InvalidInput
+from tocsin.domain.formats import Feature
 from tocsin.domain.instant import Millis, format_instant
 from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
@@ -29,6 +32,7 @@ from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.backfills.schemas import BackfillIn, RepairIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import AuditedService
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import validate_input
 from tocsin.services.executions.manual_runs import accepts_params
 from tocsin.services.executions.service import ExecutionService
@@ -39,6 +43,7 @@ from tocsin.services.jobs.indirect_changes import (
 )
 from tocsin.services.jobs.parameters import read_values
 from tocsin.services.jobs.started_jobs import Runs
+from tocsin.services.periods.references import read_past_periods
 from tocsin.store.port import BackfillStore, JobView, NodeReader, PeriodStore
 
 MAX_LISTED = 20
@@ -168,7 +173,10 @@ class BackfillService(AuditedService[_Store]):
         plan = self._require_reach(await self._plan_repair(job, data))
         if not plan.steps:
             return RequestedRepair(plan=plan)
-        backfills = self._build(plan.steps, now, repair=True)
+        backfills = [
+            replace(backfill, selected=plan.is_selected)
+            for backfill in self._build(plan.steps, now, repair=True)
+        ]
         entries = [
             self._new_audit_entry(
                 "job.repair",
@@ -371,12 +379,28 @@ class BackfillService(AuditedService[_Store]):
     async def _plan_repair(self, job: Job, data: object) -> RepairPlan:
         fields, now = validate_input(RepairIn, data), self._now()
         _require_runnable(job)
-        first, last = read_range(
-            fields.get("from"), fields.get("to"), job.spec.schedule.timezone, now
-        )
-        return await self._store.read_periods(
-            lambda reader: plan_repair(reader, job, first, last, accepts_params), now=now
-        )
+        span = read_range(fields.get("from"), fields.get("to"), job.spec.schedule.timezone, now)
+        selection = fields.get("periods")
+        if selection is not None:
+            if fields.get("from") or fields.get("to"):
+                raise InvalidInput.of("periods", "cannot be combined with from or to", "conflict")
+            (await UpgradeGuard.load(self._store)).require([Feature(6, "repair", "periods")])
+        texts: dict[str, list[str]] = defaultdict(list)
+        for item in selection or ():
+            texts[item.get("job") or job.id].append(item["period"])
+        named = [((await self._get_job(ref)).job, own) for ref, own in texts.items()]
+
+        def plan(reader: PeriodReader) -> RepairPlan:
+            selected = [
+                entry for member, own in named for entry in read_past_periods(reader, member, own)
+            ]
+            return plan_repair(
+                reader, job, span, accepts_params, None if selection is None else selected
+            )
+
+        found = await self._store.read_periods(plan, now=now)
+        visible = [choice for choice in found.choices if self._scope.can_see(choice.entry.job)]
+        return dataclasses.replace(found, choices=visible)
 
     def _require_reach(self, plan: RepairPlan) -> RepairPlan:
         for affected in (item.job for items in (plan.steps, plan.leftovers) for item in items):

@@ -9,8 +9,8 @@ CLUSTER_ID = "cluster_id"
 SAMPLED_UNTIL = "sampled_until"
 """When the store was upgraded from 0.1.0, which marked every ``traceparent`` as sampled."""
 
-PERIOD_HEADER_SINCE = "period_header_since"
-"""When the store was upgraded from a version whose calls had no header ``Tocsin-Period``."""
+HEADERS_SINCE = {"Tocsin-Period": "period_header_since", "Tocsin-Period-Key": "period_key_since"}
+"""By header, when the store was upgraded from a version whose calls lacked it."""
 
 
 async def ensure_cluster_id(store: MaintenanceStore, new_id: Callable[[], str]) -> str:

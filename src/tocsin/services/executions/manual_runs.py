@@ -22,8 +22,11 @@ def manual_execution(
     body: str | None,
     *,
     params: Mapping[str, str] | None = None,
+    is_plain: bool = False,
 ) -> Execution:
-    """Build an execution that is due now."""
+    """Build an execution that is due now. ``is_plain`` means that it has no date or delivery."""
+    variant = params_variant(job.spec, params) if params else ""
+    is_extra = is_plain and body is None and not variant
     return Execution(
         id=execution_id(job.id, now, salt),
         job_id=job.id,
@@ -41,7 +44,9 @@ def manual_execution(
         context=update_context(
             None,
             params=dict(params or {}) or None,
-            partial=bool(params and params_variant(job.spec, params)),
+            partial=bool(variant),
+            variant=variant,
+            extra=None if job.spec.schedule.is_on_demand else is_extra,
         ),
     )
 

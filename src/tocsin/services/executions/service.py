@@ -239,8 +239,10 @@ class ExecutionService(AuditedService[_Store]):
             self._scope.namespace, f"jobs.trigger:{job.id}", key, data
         )
         salt = self._new_id() if key is None else key
-        execution = manual_execution(job, TriggerKind.MANUAL, salt, now, body, params=params)
         text, named = request.get("fire_time"), None
+        execution = manual_execution(
+            job, TriggerKind.MANUAL, salt, now, body, params=params, is_plain=text is None
+        )
         warnings: Sequence[str] = ()
         is_alone = False
         if text is not None or not job.spec.schedule.is_on_demand:

@@ -7,6 +7,7 @@ from tocsin.domain.executions.model import Execution, Reason, TriggerKind
 from tocsin.domain.executions.run_context import update_context, with_nominal_time
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.schedule import Schedule
@@ -27,22 +28,30 @@ def name_period(reader: PeriodReader, job: Job, run: Execution, text: str) -> Ex
 
 
 def _read_past_time(reader: PeriodReader, job: Job, text: str) -> Millis:
-    """Return the instant that a text names; raises ``InvalidInput`` unless it has passed.
+    """Return the instant that a text names; raises ``InvalidInput`` unless it has passed."""
+    schedule = job.spec.schedule
+    instant = read_period_time(reader, job, schedule, text, _FIELD)
+    if instant > reader.now:
+        when = format_local_time(instant, schedule.timezone)
+        if instant > read_local_time(text, _FIELD, schedule.timezone)[1]:
+            when = f"the run of {text.strip()} was moved to {when}, which"
+        raise InvalidInput.of(_FIELD, f"{when} is in the future; give a time that has passed")
+    return instant
+
+
+def read_period_time(
+    reader: PeriodReader, subject: Job | Monitor, schedule: Schedule, text: str, field: str
+) -> Millis:
+    """Return the instant that a text names; raises ``InvalidInput`` if it is ambiguous.
 
     A date stands for the job's scheduled time on that day, or else for the one that was moved from
     it, or else for the day's start. If the job had another time on that day, that one counts.
     """
-    schedule = job.spec.schedule
-    first, last, is_day = read_local_time(text, _FIELD, schedule.timezone)
-    instant = first
-    if is_day:
-        instant = _prefer_recorded(reader, job, _only_time(schedule, first, last + 1))
-    if instant > reader.now:
-        when = format_local_time(instant, schedule.timezone)
-        if instant > last:
-            when = f"the run of {text.strip()} was moved to {when}, which"
-        raise InvalidInput.of(_FIELD, f"{when} is in the future; give a time that has passed")
-    return instant
+    first, last, is_day = read_local_time(text, field, schedule.timezone)
+    if not is_day:
+        return first
+    time = _only_time(schedule, first, last + 1, field)
+    return _prefer_recorded(reader, subject, time) if isinstance(subject, Job) else time
 
 
 def _prefer_recorded(reader: PeriodReader, job: Job, time: Millis) -> Millis:
@@ -64,7 +73,7 @@ def _first_times(schedule: Schedule, start: Millis, end: Millis) -> list[Millis]
     return [at for at in schedule.preview(start - 1, 2) if at < end]
 
 
-def _only_time(schedule: Schedule, start: Millis, end: Millis) -> Millis:
+def _only_time(schedule: Schedule, start: Millis, end: Millis, field: str) -> Millis:
     times = _first_times(schedule, start, end) or [
         moved
         for nominal in _first_times(nominal_schedule(schedule), start, end)
@@ -72,7 +81,7 @@ def _only_time(schedule: Schedule, start: Millis, end: Millis) -> Millis:
     ]
     if len(times) > 1:
         raise InvalidInput.of(
-            _FIELD,
+            field,
             "names a day with several scheduled times; give one, such as "
             f"{format_local_time(times[0], schedule.timezone)}, or backfill the day",
         )

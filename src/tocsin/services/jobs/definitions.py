@@ -22,6 +22,7 @@ from tocsin.domain.jobs.model import (
     Json,
     Misfire,
     MisfirePolicy,
+    Track,
 )
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.kinds import KIND_NAMES
@@ -121,6 +122,7 @@ def read_definition(
         "links": read_links(job.get("links"), problems),
         "notify_output": tuple(dict.fromkeys(job.get("notify_output") or ())),
         "metadata": read_metadata(job.get("metadata"), problems),
+        "track": Track(track) if (track := job.get("track")) else None,
         **_read_retention(job, problems),
     }
     unattended = bool(job.get("after")) or (schedule is not None and not schedule.is_on_demand)

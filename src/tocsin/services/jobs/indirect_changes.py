@@ -102,7 +102,9 @@ class IndirectChanges(AuditedService[IndirectChangeStore]):
             return []
         return await self.review_runs([Runs(job, run.logical_time, run.logical_time)], job)
 
-    async def review_runs(self, requested: Iterable[Runs], origin: Job) -> list[AuditEntry]:
+    async def review_runs(
+        self, requested: Iterable[Runs], origin: Job | Monitor
+    ) -> list[AuditEntry]:
         """Like ``review_run``, for ranges of periods. Their own jobs are left to the caller."""
         return await self._review_starts(StartedJobs(self._store).after_runs(requested), origin)
 

@@ -305,6 +305,13 @@ class JobIn(TypedDict, total=False):
             "`TOCSIN_RETENTION` and `TOCSIN_SUCCESS_RETENTION`."
         ),
     ]
+    track: Annotated[
+        Literal["every", "latest"] | None,
+        Field(
+            description="With `every`, each period that is not done stays on the list of undone "
+            "work. By default, that follows from the schedule, the target and the job's parents."
+        ),
+    ]
     success_retention: Annotated[
         Duration,
         Field(

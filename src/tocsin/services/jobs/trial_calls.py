@@ -16,7 +16,7 @@ from tocsin.domain.jobs.parameters import lacks_values
 from tocsin.services.common.masking import masked_spec
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.slots import SlotLimiter
-from tocsin.services.common.store_metadata import PERIOD_HEADER_SINCE, SAMPLED_UNTIL
+from tocsin.services.common.store_metadata import HEADERS_SINCE, SAMPLED_UNTIL
 from tocsin.services.jobs.creation import EnsureSigning
 from tocsin.services.jobs.definitions import JobDefaults, read_definition
 from tocsin.store.port import AuditStore, Claim, MetadataReader
@@ -192,9 +192,10 @@ class TrialService(AuditedService[_Store]):
             execution.due if last is None else last.started_at,
             sampled=await self._predates(last, SAMPLED_UNTIL),
         )
-        if request is not None and await self._predates(last, PERIOD_HEADER_SINCE):
-            headers = [header for header in request.headers if header[0] != "Tocsin-Period"]
-            request = replace(request, headers=headers)
+        for name, upgrade in HEADERS_SINCE.items():
+            if request is not None and await self._predates(last, upgrade):
+                headers = [header for header in request.headers if header[0] != name]
+                request = replace(request, headers=headers)
         return SentRequest(request=request, current=job.version == execution.job_version)
 
     async def _predates(self, attempt: Attempt | None, upgrade: str) -> bool:

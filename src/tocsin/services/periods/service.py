@@ -1,28 +1,54 @@
-"""Listing a job's periods, and the grid of its chain."""
+"""Listing a job's periods, the grid of its chain, and undone work."""
 
 from collections.abc import Callable, Collection
+from typing import NamedTuple, Protocol
 
+from msgspec.structs import replace
+
+from tocsin.domain.access.audit import AuditSubject
+from tocsin.domain.backfills.choices import lacks_parent
 from tocsin.domain.instant import MAX_INSTANT, Millis
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, Track
 from tocsin.domain.periods.grid import Grid, build_grid
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import PeriodPage, list_periods
-from tocsin.domain.periods.state import PeriodState
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.domain.periods.tracking import find_latest_period, find_track
 from tocsin.services.common.local_times import read_local_range
-from tocsin.services.common.scope import ScopedService
+from tocsin.services.common.scope import AuditedService
 from tocsin.services.executions.service import ExecutionService
-from tocsin.store.port import PeriodStore
+from tocsin.store.port import AuditStore, PeriodStore
+from tocsin.store.port.periods import EntryPosition, UndonePage, UndoneQuery
 
 
-class PeriodService(ScopedService):
+class WorkSummary(NamedTuple):
+    """What a person needs in order to choose between running, repairing and marking a job."""
+
+    job: Job
+    track: Track
+    default_track: Track
+    latest: Period | None
+    lacks_parent: bool
+    entries: int
+
+
+class _Store(AuditStore, PeriodStore, Protocol): ...
+
+
+class PeriodService(AuditedService[_Store]):
     """Reads periods. All methods raise ``NotFound`` for an unknown job."""
 
     def __init__(
-        self, *, store: PeriodStore, executions: ExecutionService, now: Callable[[], Millis]
+        self,
+        *,
+        store: _Store,
+        executions: ExecutionService,
+        now: Callable[[], Millis],
+        new_id: Callable[[], str],
     ) -> None:
-        self._store = store
+        super().__init__(store=store, now=now, new_id=new_id)
         self._executions = executions
-        self._now = now
 
     async def page(
         self,
@@ -53,6 +79,42 @@ class PeriodService(ScopedService):
             ),
             now=now,
         )
+
+    async def summarize(self, ref: str) -> WorkSummary:
+        """Return how a job is tracked, and its latest period."""
+        job = await self._get_job(ref)
+
+        def read(reader: PeriodReader) -> WorkSummary:
+            latest, unset = find_latest_period(reader, job), replace(job.spec, track=None)
+            return WorkSummary(
+                job=job,
+                track=find_track(reader, job),
+                default_track=find_track(reader, replace(job, spec=unset)),
+                latest=latest,
+                lacks_parent=latest is not None and lacks_parent(reader, job, latest),
+                entries=len(reader.list_entries(job)),
+            )
+
+        return await self._store.read_periods(read, now=self._now())
+
+    async def list_undone(
+        self, ref: str | None, *, before: EntryPosition | None, limit: int
+    ) -> UndonePage:
+        """List the undone work of one job, or of all that the caller can see."""
+        query = UndoneQuery(
+            namespace=self._scope.namespace,
+            any_tags=self._scope.any_tags,
+            job_id=None if ref is None else (await self._get_job(ref)).id,
+            before=before,
+            limit=limit,
+        )
+        return await self._store.list_undone(query, now=self._now())
+
+    async def dismiss_expired(self) -> int:
+        """Forget how many entries of the caller's jobs have expired, and return that number."""
+        query = UndoneQuery(namespace=self._scope.namespace, any_tags=self._scope.any_tags)
+        entry = self._new_audit_entry("jobs.dismiss_undone", AuditSubject(type="jobs"))
+        return await self._store.dismiss_expired(query, audit=[entry])
 
     async def _get_job(self, ref: str) -> Job:
         return (await self._executions.with_scope(self._scope).get_job(ref)).job

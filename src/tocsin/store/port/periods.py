@@ -1,16 +1,100 @@
-"""The store contract for the state of periods."""
+"""The store contract for the state of periods, their marks, and the list of undone work."""
 
-from collections.abc import Callable
-from typing import Protocol, TypeVar
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import NamedTuple, Protocol, TypeAlias, TypeVar
 
+from tocsin.domain.access.audit import AuditEntry
+from tocsin.domain.components.problem import Problem
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.tracking import Entry
 
 T = TypeVar("T")
 
+EntryPosition: TypeAlias = tuple[Millis, str, str, str]
+"""An entry's time, job id, trigger id and variant."""
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class UndoneQuery:
+    """Selects entries of the list of undone work."""
+
+    namespace: str
+    any_tags: Sequence[str] | None = None
+    job_id: str | None = None
+    """A job that matches the other fields."""
+    before: EntryPosition | None = None
+    limit: int = 50
+
+
+class UndoneCount(NamedTuple):
+    """The number of entries, and of those that have expired since the last dismissal."""
+
+    listed: int
+    expired: int
+
+
+class UndonePage(NamedTuple):
+    """Some entries, newest first, and the numbers of all pages."""
+
+    items: Sequence[Entry]
+    next: EntryPosition | None
+    total: UndoneCount
+
+
+class MarkResult(NamedTuple):
+    """The runs that a mark has ended, and the jobs whose next run it skips."""
+
+    ended: list[Execution]
+    changed_jobs: list[Job]
+
 
 class PeriodStore(Protocol):
-    """Access to periods, whose state follows from executions and reports."""
+    """Access to periods, whose state follows from executions, reports and marks.
+
+    Every transaction that changes a period also updates the list of undone work.
+    """
 
     async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
         """Call a function with a reader of one snapshot, which it must not keep."""
+
+    async def mark_periods(
+        self,
+        keys: Mapping[str, Sequence[PeriodKey]],
+        mark: Mark,
+        *,
+        monitor: Monitor | None = None,
+        audit: Sequence[AuditEntry] = (),
+    ) -> MarkResult:
+        """Mark periods, given by the id of their job or of ``monitor``, and end their waiting runs.
+
+        A period that is marked as done counts as a success for its job's health and children.
+        Raises the errors of ``domain.periods.marking``, and then changes nothing.
+        """
+
+    async def list_undone(self, query: UndoneQuery, *, now: Millis) -> UndonePage:
+        """Return a page of the list. A period stays on it while a run repeats it."""
+
+    async def count_undone(self, query: UndoneQuery) -> UndoneCount:
+        """Count the entries of all pages."""
+
+    async def count_undone_by_namespace(self) -> Mapping[str, int]:
+        """Count the entries of each namespace that has any."""
+
+    async def dismiss_expired(self, query: UndoneQuery, *, audit: Sequence[AuditEntry] = ()) -> int:
+        """Forget the count of expired entries, and return it."""
+
+    async def review_undone(self, *, now: Millis) -> None:
+        """Expire some old entries, and list the times that pass during a rule's pause."""
+
+    async def list_undone_warnings(self) -> Sequence[Problem]:
+        """Return the latest warning of each kind and subject."""
+
+    async def delete_undone_warnings(self, reported: Sequence[Problem]) -> None:
+        """Delete warnings, unless newer ones have replaced them."""

@@ -16,6 +16,7 @@ from tocsin.domain.errors import StoreCorrupt
 from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, Overlap
+from tocsin.domain.periods.marking import as_success
 from tocsin.store.sql.alerts.policies import StoredPolicies
 from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.tables import (
@@ -34,6 +35,7 @@ from tocsin.store.sql.executions.tables import AWAITS_PARENTS, LIVE, PAST_PARENT
 from tocsin.store.sql.jobs.deadlines import lost_periods
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.jobs.tables import FAILING, health, timers
+from tocsin.store.sql.periods.marks import find_latest_done
 from tocsin.store.sql.pools.max_wait_alerts import PoolWaits
 
 RECENT = 20
@@ -145,6 +147,8 @@ def load_activities(
             recent=load_recent_executions(conn, job_id),
         )
         activity = _with_unfinished_runs(conn, activity, now)
+        if job and activity.subject and (done := find_latest_done(conn, job_id)):
+            activity = replace(activity, marked=[as_success(job, *done)])
         waiting = [one.id for one in activity.unfinished if one.waits_for_pool]
         if key is not None and waiting:
             since, explanation = pools.waiting_since(waiting), pools.explain(key)

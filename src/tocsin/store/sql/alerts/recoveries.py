@@ -14,7 +14,7 @@ from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
-from tocsin.domain.periods.recovery import backfill_counts, makes_up_for, stands_for
+from tocsin.domain.periods.recovery import backfill_counts, can_recover, makes_up_for, stands_for
 from tocsin.store.sql.alerts.job_activity import RECENT, find_unrecovered
 from tocsin.store.sql.alerts.rows import SUBJECT
 from tocsin.store.sql.alerts.signals import add_signals, find_alerting_subjects
@@ -94,7 +94,13 @@ def omit_custom_successes(tx: Transaction, results: Sequence[Execution]) -> Sequ
     if not custom:
         return results
     conn, jobs = tx.conn, load_jobs(tx.conn, tx.cache, custom)
-    scheduled = {job.id for job in jobs.values() if not job.spec.schedule.is_on_demand}
+    scheduled = {
+        run.job_id
+        for run in unusual
+        if run.job_id in jobs
+        and run.state is State.SUCCEEDED
+        and not can_recover(jobs[run.job_id], run)
+    }
     troubled = {run.job_id for run in results if run.state is State.FAILED and not run.is_custom}
     now = max(run.finished_at or 0 for run in results)
     reader = read_periods_in(tx, now)

@@ -53,6 +53,16 @@ def write_backfills(conn: Connection, changed: Sequence[Backfill]) -> None:
     upsert_rows(conn, backfills, rows)
 
 
+def wake_held_runs(tx: Transaction, before: Backfill, after: Backfill) -> None:
+    """Have a job's waiting runs checked if its repair has moved on or ended."""
+    if (
+        before.repair
+        and before.running
+        and (not after.running or after.next_key != before.next_key)
+    ):
+        tx.dependency_work(after.finished_at or after.progress_at).to_check.append(after.job_id)
+
+
 def record_backfill_results(tx: Transaction, runs: Sequence[Execution]) -> None:
     """Apply finished executions to the backfills that started them, or whose failures they mend."""
     by_job = defaultdict(list)
@@ -65,6 +75,7 @@ def record_backfill_results(tx: Transaction, runs: Sequence[Execution]) -> None:
                 after = apply_result(after, run)
         if after != before:
             write_backfills(tx.conn, [after])
+            wake_held_runs(tx, before, after)
             tx.alerts.wake = True
 
 

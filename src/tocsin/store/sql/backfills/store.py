@@ -16,8 +16,10 @@ from tocsin.domain.backfills.pacing import (
     is_check_due,
 )
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.marks import Mark, MarkKind
 from tocsin.store.port.backfills import BackfillStore
 from tocsin.store.port.idempotency_keys import IdempotentRequest
 from tocsin.store.sql.access.audit import write_audit
@@ -25,6 +27,7 @@ from tocsin.store.sql.backfills.rows import (
     BACKFILL,
     OPEN_BACKFILLS,
     lock_open_backfills,
+    wake_held_runs,
     write_backfills,
 )
 from tocsin.store.sql.backfills.tables import RUNNING, backfills
@@ -42,6 +45,8 @@ from tocsin.store.sql.executions.trigger_bodies import store_bodies
 from tocsin.store.sql.executions.unfinished import write_cancellations
 from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.tables import jobs, timers
+from tocsin.store.sql.nodes.formats import load_format
+from tocsin.store.sql.periods.marks import save_marks
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.periods.since_windows import begin_windows
 from tocsin.store.sql.pools.entries import load_pools_in_use
@@ -165,6 +170,7 @@ class SqlBackfills(StoreBase, BackfillStore):
             around = _load_surroundings(conn, before, job, now)
             after, runs = advance(read_periods_in(tx, now), before, around)
         write_backfills(conn, [after])
+        wake_held_runs(tx, before, after)
         if runs:
             self._statements.insert_executions(conn, store_bodies(conn, runs))
             record_outcomes(tx, [run for run in runs if not run.live])
@@ -184,13 +190,19 @@ class SqlBackfills(StoreBase, BackfillStore):
         # In the order of a result's locks. A run may start in between, so they are read again.
         conn.execute(_LOCK_RUNS, {"of": job_id})
         found = lock_open_backfills(conn, [job_id])[::-1]
-        cancelled = [cancel(one, now) for one in [one for one in found if one.running] or found]
+        found = [backfill for backfill in found if backfill.running] or found
+        cancelled = [cancel(backfill, now) for backfill in found]
         if not cancelled:
             return (), ()
         write_backfills(conn, cancelled)
         runs = [execution_from_row(row) for row in conn.execute(_LOCK_RUNS, {"of": job_id})]
         ended = write_cancellations(conn, runs, Reason.REQUESTED, now)
         record_outcomes(tx, ended)
+        for before, after in zip(found, cancelled, strict=True):
+            wake_held_runs(tx, before, after)
+        failed = [failure.key for backfill in found for failure in backfill.failures]
+        if failed and load_format(conn) >= FORMAT:
+            save_marks(conn, job_id, failed, Mark(kind=MarkKind.BACKFILL_CANCELLED, at=now))
         write_audit(tx, audit, [backfill.namespace for backfill in cancelled])
         return cancelled, ended
 

@@ -97,7 +97,7 @@ def update_users(
         edited.append(monitor.id)
         if due := find_postponed_run(monitor, before, step.state, now):
             work.postponed.append((monitor, due))  # Or its previous success would count.
-    work.with_new_days += edited
+    work.to_check += edited
 
 
 def _update_jobs(

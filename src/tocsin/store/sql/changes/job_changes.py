@@ -5,26 +5,20 @@ Any number of them can wait, so the transaction of the change reaches only the f
 they have, claims leave the job alone.
 """
 
-from collections.abc import Sequence
-
 import msgspec
 import structlog
 from msgspec.structs import replace
-from sqlalchemy import Connection, bindparam, delete, func, or_, select, text
+from sqlalchemy import Connection, bindparam, delete, func, select
 
-from tocsin.domain.deferred.attempts import Phase
 from tocsin.domain.executions.job_changes import Revision, revise_waiting
-from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.store.port.operations import Operation, OperationKind
-from tocsin.store.sql.common.id_lists import in_ids
-from tocsin.store.sql.common.ids import sorted_chunks
-from tocsin.store.sql.common.rows import execution_from_row
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.deferred.tables import deferred_attempts
 from tocsin.store.sql.executions.descriptions import load_jobs_by_id
-from tocsin.store.sql.executions.tables import CLAIMED, LIVE, executions
+from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.unfinished import (
     LockedRuns,
     lock_unfinished_executions,
@@ -32,6 +26,7 @@ from tocsin.store.sql.executions.unfinished import (
     write_cancellations,
     write_execution_states,
 )
+from tocsin.store.sql.executions.waiting import HAS_STARTED, lock_waiting_executions, omit_started
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.operations.rows import (
     find_operation,
@@ -52,25 +47,8 @@ MIN_REVISED = 25
 _KIND = OperationKind.JOB_CHANGE
 
 # Prebuilt: building these statements takes longer than running them.
-_PHASE = (
-    select(deferred_attempts.c.phase)
-    .where(
-        deferred_attempts.c.execution_id == executions.c.id,
-        deferred_attempts.c.number == executions.c.attempt_count + 1,
-    )
-    .scalar_subquery()
-)
-_STARTED = (
-    text(f"{LIVE} AND {CLAIMED}"),
-    or_(executions.c.owner.is_not(None), func.coalesce(_PHASE, "") != Phase.WAITING.value),
-)
-_STARTED_AMONG = select(executions.c.id).where(in_ids(executions.c.id), *_STARTED)
-_COUNT_STARTED = select(func.count()).where(executions.c.job_id == bindparam("job_id"), *_STARTED)
-_LOCK_BY_ID = (
-    select(executions)
-    .where(in_ids(executions.c.id), text(LIVE))
-    .order_by(executions.c.id)
-    .with_for_update()
+_COUNT_STARTED = select(func.count()).where(
+    executions.c.job_id == bindparam("job_id"), *HAS_STARTED
 )
 _LOCK_JOB = select(jobs.c.id).where(jobs.c.id == bindparam("job_id")).with_for_update()
 _WITHDRAW = delete(deferred_attempts).where(
@@ -115,12 +93,6 @@ def list_revisions(conn: Connection) -> list[str]:
     return [change.subject for change in find_operations(conn, _KIND)]
 
 
-def lock_waiting_executions(conn: Connection, ids: Sequence[str]) -> list[Execution]:
-    """Lock the given executions; return the pending ones, and those that no worker has accepted."""
-    rows = [row for part in sorted_chunks(ids) for row in conn.execute(_LOCK_BY_ID, {"ids": part})]
-    return _omit_started(conn, [execution_from_row(row) for row in rows])
-
-
 def _pop_revision(conn: Connection, job_id: str) -> Revision | None:
     if (stored := find_operation(conn, _KIND, job_id)) is None:
         return None
@@ -146,7 +118,7 @@ def _take_step(
     runs = [run for run in locked.runs if run.job_version < revision.version]
     if revision.new_pool:
         runs = move_to_pool(conn, job, runs, now)
-    waiting = _omit_started(conn, runs)
+    waiting = omit_started(conn, runs)
     if revision.cancel is not None:
         cancelled = [run for run in waiting if run.job_version < revision.cancel_before]
         waiting = [run for run in waiting if run.job_version >= revision.cancel_before]
@@ -177,9 +149,3 @@ def _apply_edit(
         if before[run.id].deferred and not run.deferred:
             conn.execute(_WITHDRAW, {"of": run.id, "attempt": len(run.attempts) + 1})
     return changed, revision
-
-
-def _omit_started(conn: Connection, runs: Sequence[Execution]) -> list[Execution]:
-    claimed = sorted_chunks(run.id for run in runs if run.state is State.CLAIMED)
-    started = {one for ids in claimed for one in conn.scalars(_STARTED_AMONG, {"ids": ids})}
-    return [run for run in runs if run.id not in started]

@@ -16,7 +16,7 @@ from tocsin.domain.executions.job_changes import plan_revision
 from tocsin.domain.executions.model import Execution, Reason
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_from_json
-from tocsin.domain.jobs.model import Job, JobSpec, JobStatus
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobSpec, JobStatus
 from tocsin.domain.schedule.kinds import OnDemand
 from tocsin.store.port import StorageLimits
 from tocsin.store.port.jobs import Rebase, name_taken_problem
@@ -42,13 +42,16 @@ from tocsin.store.sql.common.rows import (
 from tocsin.store.sql.common.statements import Statements
 from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.dependencies.work import note_job_change
+from tocsin.store.sql.executions.period_runs import record_delivery_mode
 from tocsin.store.sql.jobs.batch_lock import require_no_unfinished_batch
 from tocsin.store.sql.jobs.columns import PAUSE_COLUMNS
 from tocsin.store.sql.jobs.deadlines import clear_deadlines, request_checks
 from tocsin.store.sql.jobs.tables import job_tags, jobs, timers
 from tocsin.store.sql.jobs.views import last_planned_fire
+from tocsin.store.sql.periods.marks import begin_pause, end_pause
 from tocsin.store.sql.periods.since_windows import revise_windows
 from tocsin.store.sql.results.finished_runs import record_outcomes
+from tocsin.store.sql.results.undone_work import note_lost_times
 from tocsin.store.sql.stats import counters
 
 NO_STORAGE_LIMITS = StorageLimits(max_jobs=2**62, max_bytes=2**62)
@@ -130,14 +133,32 @@ def change_job(
     if closing:
         existed = tx.statements.insert_executions(conn, closing)
         ended += [execution for execution in closing if execution.id not in existed]
+    if old_spec is not None and old_spec.delivery is not job.spec.delivery:
+        was_once = old_spec.delivery is DeliveryMode.AT_MOST_ONCE
+        record_delivery_mode(conn, job.id, at_most_once=was_once)
+    record_outcomes(tx, ended)
     if old_spec is not None:
         revise_windows(conn, job, old_spec, now)
-    record_outcomes(tx, ended)
+    _record_status(tx, job, status, now, audit)
     _signal_job_change(tx, job, status, now, audit)
     note_job_change(tx, job, old.name, old_spec, now)
     tx.counter_changes.update(changes)
     write_audit(tx, audit, [old.namespace, job.namespace])
     return ended
+
+
+def _record_status(
+    tx: Transaction, job: Job, was: JobStatus, now: Millis, audit: Sequence[AuditEntry]
+) -> None:
+    """Record the start or the end of a pause, and take a deleted job off the list."""
+    if job.status is was:
+        return
+    if job.status is JobStatus.PAUSED:
+        begin_pause(tx.conn, job.id, now, by_rule=any(pausing_rule(entry.actor) for entry in audit))
+    elif was is JobStatus.PAUSED:
+        note_lost_times(tx, job, end_pause(tx.conn, job.id, now), now)
+    if job.status is JobStatus.DELETED:
+        tx.periods.note(job.id, (), now)
 
 
 def _signal_job_change(

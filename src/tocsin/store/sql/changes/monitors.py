@@ -43,6 +43,7 @@ from tocsin.store.sql.monitors.tables import (
     monitors,
     watches,
 )
+from tocsin.store.sql.periods.marks import delete_marks_and_pauses
 from tocsin.store.sql.reliability.uptime import archive_monitor
 
 # Prebuilt: building these statements takes longer than running them.
@@ -80,6 +81,7 @@ def delete_locked_monitor(tx: Transaction, row: Any, now: Millis) -> None:
     conn.execute(delete(monitors).where(monitors.c.id == monitor_id))
     conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor_id))
     delete_monitor_history(conn, monitor_id)
+    delete_marks_and_pauses(conn, [monitor_id])
     if find_alerting_subjects(conn, [monitor_id]):
         deleted = Signal(kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now)
         add_signals(tx, [deleted])

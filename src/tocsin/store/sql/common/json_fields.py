@@ -24,6 +24,11 @@ def json_equals(column: ColumnElement[str], key: str, value: str | bool) -> Colu
     return _field(column, key, encoded) == expected
 
 
+def json_has_field(column: ColumnElement[str], key: str) -> ColumnElement[bool]:
+    """Build the condition that an object has a field that is not null or empty."""
+    return _field(column, key, "") != ""
+
+
 def json_has_array(column: ColumnElement[str], key: str) -> ColumnElement[bool]:
     """Build the condition that a field is an array."""
     return _field(column, key, "[").startswith("[")

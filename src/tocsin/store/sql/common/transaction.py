@@ -5,6 +5,7 @@ A function that takes a ``Transaction`` may cause alerts or affect other jobs. O
 """
 
 from collections import Counter
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -93,8 +94,8 @@ class DependencyWork:
     """The jobs whose ``after``, ``wait`` or schedule may have changed, by id."""
     edited: dict[str, Job | Monitor] = field(default_factory=dict)
     """Renamed, rescheduled or paused jobs and monitors as they were before, by id."""
-    with_new_days: list[str] = field(default_factory=list)
-    """The ids of jobs and monitors whose calendar was edited."""
+    to_check: list[str] = field(default_factory=list)
+    """The ids of jobs and monitors whose own waiting runs, and whose children's, need a check."""
     postponed: list[tuple[Monitor, Millis]] = field(default_factory=list)
     """The monitors whose calendar has postponed a run, with its due time."""
     deleted: dict[str, str] = field(default_factory=dict)
@@ -113,6 +114,21 @@ class DependencyWork:
 
 
 @dataclass(slots=True)
+class PeriodWork:
+    """What the list of undone work must follow, besides the runs that have ended."""
+
+    now: Millis = 0
+    changed: dict[str, set[PeriodKey]] = field(default_factory=dict)
+    released: list[tuple[Job, Execution]] = field(default_factory=list)
+    """The scheduled runs whose wait for their parents is over."""
+
+    def note(self, job_id: str, keys: Iterable[PeriodKey], now: Millis) -> None:
+        """Note periods whose state has changed. Without any, note the deletion of their job."""
+        self.now = max(self.now, now)
+        self.changed.setdefault(job_id, set()).update(keys)
+
+
+@dataclass(slots=True)
 class Transaction:
     """One attempt at a write. A retry after a conflict gets a new one."""
 
@@ -120,6 +136,7 @@ class Transaction:
     statements: Statements
     cache: JobCache
     alerts: AlertWork = field(default_factory=AlertWork)
+    periods: PeriodWork = field(default_factory=PeriodWork)
     dependencies: DependencyWork | None = None
     counter_changes: Counter[str] = field(default_factory=Counter)
     """Those of edited jobs. Counter rows are contended, so they are locked after the last job."""

@@ -29,6 +29,7 @@ _WAITS = (
         | _HEALTHY_MONITOR.scalar_subquery().is_not(None),
     )
     .where(_WAITING_RUN.scalar_subquery().is_not(None))
+    .where((_wait.parent_id != _wait.job_id) | (_wait.check_at <= bindparam("soon")))  # Not held.
     .order_by(_wait.check_at)
     .limit(bindparam("limit"))
 )
@@ -36,4 +37,5 @@ _WAITS = (
 
 def load_expected_releases(conn: Connection, now: Millis, limit: int) -> dict[str, Millis]:
     """Return, by job id, the earliest time at which one of the first ``limit`` waits may end."""
-    return expect_releases([OpenWait(*row) for row in conn.execute(_WAITS, {"limit": limit})], now)
+    rows = conn.execute(_WAITS, {"limit": limit, "soon": now + 1})
+    return expect_releases([OpenWait(*row) for row in rows], now)

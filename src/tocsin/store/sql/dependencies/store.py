@@ -171,7 +171,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         save_results(conn, work.results, work.reopened, now)
         for result in work.results:
             work.mark_changed(result.parent_id, result.period, result.period)
-        children, parents = ([*ids, *work.with_new_days] for ids in (work.children, work.edited))
+        children, parents = ([*ids, *work.to_check] for ids in (work.children, work.edited))
         affected = wakeups.find_affected_waits(
             conn, wakeups.Wakeup(work.changed, children, parents)
         )

@@ -7,6 +7,7 @@ on the number of periods, and not on their age.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
+from msgspec.structs import replace
 from sqlalchemy import (
     Connection,
     Select,
@@ -19,15 +20,17 @@ from sqlalchemy import (
     union_all,
 )
 
-from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
+from tocsin.domain.executions.run_context import context_from_text, context_to_text
 from tocsin.domain.instant import DAY, MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.state import ABORTS, NO_RESPONSE, has_unknown_outcome
+from tocsin.domain.periods.state import ABORTS, GATEWAY_ERRORS, NO_RESPONSE, has_unknown_outcome
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.ids import CHUNK, min_id_at_time, sorted_chunks
 from tocsin.store.sql.common.json_fields import json_ends_with, json_equals
 from tocsin.store.sql.common.planner_hints import Likely
+from tocsin.store.sql.common.row_batches import update_rows
 from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.executions.tables import LIVE, RERUN, UNSUCCESSFUL, executions
 
@@ -38,6 +41,9 @@ UNCONFIRMED_READ = 1_000
 """Likewise, the calls that were sent and got no response."""
 
 NEWEST_READ = 10
+
+MAX_RECORDED = 10_000
+"""How many of the newest calls without a response keep their delivery mode through an edit."""
 
 _run = executions.c
 _SUCCEEDED = _run.state == State.SUCCEEDED.value
@@ -79,11 +85,22 @@ _COVERING = [query.where(or_(_SUCCEEDED, text(LIVE))) for query in _WINDOWS]
 HAS_NO_RESPONSE = or_(
     _run.error_kind.in_(sorted(kind.value for kind in NO_RESPONSE))
     & ~json_ends_with(_run.attempts, "sent", value=False),
+    (_run.error_kind == ErrorKind.EXIT.value) & _run.attempts.contains('"signal":'),
+    (_run.error_kind == ErrorKind.HTTP_STATUS.value)
+    & or_(*(_run.attempts.contains(f'"http_status":{status}') for status in GATEWAY_ERRORS)),
     _run.reason.in_(sorted(reason.value for reason in ABORTS)) & _run.owner.is_not(None),
 )
 """Preselects the runs for ``has_unknown_outcome``. An outage leaves any number of unsent calls."""
 
 _UNCONFIRMED = [query.where(text(UNSUCCESSFUL), HAS_NO_RESPONSE) for query in _WINDOWS]
+_WAS_AT_MOST_ONCE = json_equals(_run.context, "at_most_once", value=True)
+_UNCONFIRMED_BEFORE_EDIT = [query.where(_WAS_AT_MOST_ONCE) for query in _UNCONFIRMED]
+_EARLIEST = union_all(
+    *(
+        select(query.where(_run.id < bindparam("high")).order_by(order).limit(1).subquery())
+        for query, order in ((_OF_JOB, _run.id), (_RERUNS_IN_RANGE, _run.original_fire_time))
+    )
+)
 _SCHEDULED = _IN_RANGE.where(_IS_SCHEDULED).order_by(_run.id).limit(_LIMIT)
 _NEWEST_SUCCESSES = _IN_RANGE.where(_SUCCEEDED).order_by(_run.id.desc()).limit(NEWEST_READ)
 _NEWEST_STARTED = (
@@ -176,10 +193,32 @@ def load_windows(conn: Connection, job: Job, times: Sequence[Millis]) -> list[Ex
 
 def load_uncertain_calls(conn: Connection, job: Job, times: Sequence[Millis]) -> list[Execution]:
     """Load those of ``load_windows`` that have an unknown outcome."""
-    if job.spec.delivery is not DeliveryMode.AT_MOST_ONCE:
-        return []
-    calls = _load_following(conn, _UNCONFIRMED, job.id, times, UNCONFIRMED_READ)
+    is_at_most_once = job.spec.delivery is DeliveryMode.AT_MOST_ONCE
+    queries = _UNCONFIRMED if is_at_most_once else _UNCONFIRMED_BEFORE_EDIT
+    calls = _load_following(conn, queries, job.id, times, UNCONFIRMED_READ)
     return [run for run in calls if has_unknown_outcome(job, run)]
+
+
+def record_delivery_mode(conn: Connection, job_id: str, *, at_most_once: bool) -> None:
+    """Store the mode that an edit replaces with the calls whose outcome may be unknown."""
+    of_job = select(_run.id, _run.context).where(_run.job_id == job_id).with_for_update()
+    ended = of_job.where(text(UNSUCCESSFUL), HAS_NO_RESPONSE).order_by(_run.id.desc())
+    found = [*conn.execute(ended.limit(MAX_RECORDED))]
+    if at_most_once:
+        found += conn.execute(of_job.where(text(LIVE), _run.state == State.CLAIMED.value))
+    contexts = {row.id: context_from_text(row.context or "{}") for row in found}
+    rows = [
+        {"id": run_id, "context": context_to_text(replace(context, at_most_once=at_most_once))}
+        for run_id, context in contexts.items()
+        if context.at_most_once is None
+    ]
+    update_rows(conn, executions, rows)
+
+
+def load_earliest_period(conn: Connection, job_id: str, created_until: Millis) -> Millis | None:
+    """Return the earliest period among the runs that were created up to a time."""
+    runs = _fetch(conn, _EARLIEST, job_id, 0, created_until)
+    return min((run.logical_time for run in runs), default=None)
 
 
 def _load_following(

@@ -18,6 +18,7 @@ from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.repeats import with_period_key
 from tocsin.domain.periods.state import Cause
 from tocsin.store.port import (
     AdmissionCheck,
@@ -27,7 +28,6 @@ from tocsin.store.port import (
 )
 from tocsin.store.port.executions import NamedPeriod, Rebuild
 from tocsin.store.sql.access.audit import write_audit
-from tocsin.store.sql.changes.job_changes import lock_waiting_executions
 from tocsin.store.sql.common.base import StoreBase, read_method, write_transaction
 from tocsin.store.sql.common.idempotency_keys import find_duplicate_request, store_request
 from tocsin.store.sql.common.ids import is_id, min_id_at_time
@@ -48,6 +48,7 @@ from tocsin.store.sql.executions.unfinished import (
     lock_unfinished_executions,
     write_cancellations,
 )
+from tocsin.store.sql.executions.waiting import lock_waiting_executions
 from tocsin.store.sql.jobs.columns import READ_JOB
 from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.periods.reader import read_periods_in
@@ -169,10 +170,13 @@ class SqlExecutions(StoreBase, ExecutionStore):
         if row.status == JobStatus.CANCELLED.value:
             raise Conflict(f"the job {execution.job_name!r} is cancelled and no longer runs")
         job = self._cache.decode_row(row)
-        if period is not None:
-            found = read_periods_in(tx, now).load_periods(job, [period.key])[period.key]
-            if (duplicate := period.find_duplicate(found)) is not None:
+        if execution.original_fire_time is not None:
+            reader = read_periods_in(tx, now)
+            key = period.key if period else reader.find_periods_of(job, [execution])[execution.id]
+            found = reader.load_periods(job, [key])[key]
+            if period and (duplicate := period.find_duplicate(found)) is not None:
                 return find_execution(conn, duplicate.id) or duplicate, ()
+            execution = with_period_key(execution, found)
         admission = admit(job, count_for_admission(conn, self._statements, job, execution))
         replaced: Sequence[Execution] = ()
         place, queued = None, admission.queued

@@ -30,6 +30,7 @@ from tocsin.store.sql.maintenance.retention import (
     CAN_BE_DELETED,
     ENDED_BEFORE,
     EXAMINED_ID,
+    IS_RETAINED,
     JOB_RETENTIONS,
     MAY_HAVE_SUCCEEDED,
     OLDEST_OF_JOB,
@@ -89,6 +90,7 @@ _FINISHED = BulkQuery(
         _row.context,
         _is_regular_success,
         ENDED_BEFORE.label("is_old"),
+        IS_RETAINED.label("is_retained"),
     )
 )
 _UNSUCCESSFUL_TIMES = select(func.coalesce(_row.original_fire_time, _row.fire_time)).where(
@@ -198,7 +200,7 @@ def _find_earlier_periods(row: Any) -> tuple[Millis, Millis] | None:
 def _expires_early(row: Any) -> bool:
     """Whether a run succeeded, and cannot be all that keeps a failed period from running again."""
     may_repair = row.retry_of is not None or row.trigger == TriggerKind.BACKFILL.value
-    return row.state == State.SUCCEEDED.value and not may_repair
+    return row.state == State.SUCCEEDED.value and not (may_repair or row.is_retained)
 
 
 def _expired_ranges(

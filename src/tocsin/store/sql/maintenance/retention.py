@@ -20,6 +20,7 @@ from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.id_lists import in_ids
 from tocsin.store.sql.common.idempotency_keys import purge_requests
 from tocsin.store.sql.common.ids import FIRST_ID, min_id_at_time, sorted_chunks
+from tocsin.store.sql.common.json_fields import json_has_field
 from tocsin.store.sql.common.metadata_keys import get_metadata, lock_metadata, set_metadata
 from tocsin.store.sql.common.rows import load_json
 from tocsin.store.sql.common.upsert import upsert_rows
@@ -37,7 +38,10 @@ from tocsin.store.sql.executions.tables import (
 from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.jobs.tables import DELETED, health, job_tags, jobs, timers
 from tocsin.store.sql.maintenance.tables import history_marks
+from tocsin.store.sql.periods.entries import has_period_in
+from tocsin.store.sql.periods.marks import delete_marks_and_pauses
 from tocsin.store.sql.periods.past_schedules import delete_past_schedules
+from tocsin.store.sql.periods.tables import retained_periods, undone_periods
 from tocsin.store.sql.reliability.labels import archive_job_labels
 from tocsin.store.sql.stats.tables import tallies
 
@@ -61,6 +65,7 @@ _OUTLASTING_FAILURE = (
         _earlier.c.state.in_(_UNSUCCESSFUL_STATES),
         _earlier.c.id < executions.c.id,
         text(UNSUCCESSFUL),
+        _earlier.c.skipped_until.is_not(None) | ~has_period_in(undone_periods, _earlier),
         or_(
             _earlier.c.id <= bindparam("after"),
             _earlier.c.finished_at - LATE_END >= bindparam("before"),
@@ -69,9 +74,10 @@ _OUTLASTING_FAILURE = (
     .correlate(executions)
 )
 _IS_FOR_EARLIER_PERIODS = or_(
-    executions.c.original_fire_time.is_not(None), executions.c.context.contains('"since":')
+    executions.c.original_fire_time.is_not(None), json_has_field(executions.c.context, "since")
 )
-CAN_BE_DELETED = case(
+IS_RETAINED = has_period_in(retained_periods, executions)
+CAN_BE_DELETED = ~IS_RETAINED & case(
     (
         _IS_FOR_EARLIER_PERIODS & _MAY_HAVE_SUCCEEDED,
         (executions.c.finished_at < bindparam("before")) & ~_OUTLASTING_FAILURE.exists(),
@@ -278,6 +284,7 @@ def delete_tombstones(conn: Connection, job_ids: Sequence[str]) -> None:
 def _purge_jobs(conn: Connection, ids: Sequence[str]) -> None:
     archive_job_labels(conn, ids)
     delete_past_schedules(conn, ids)
+    delete_marks_and_pauses(conn, ids)
     for column in (
         jobs.c.id,
         job_tags.c.job_id,

@@ -14,18 +14,23 @@ from tocsin.domain.executions.since_windows import period_start, window_includes
 from tocsin.domain.instant import MAX_INSTANT, SECOND, Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey, group_by_period
-from tocsin.domain.periods.starts import was_scheduled
+from tocsin.domain.periods.marks import Pause
+from tocsin.domain.periods.starts import PastSchedule, was_scheduled
 from tocsin.domain.periods.state import Cause, Evidence, Period, PeriodState, derive_period
 from tocsin.domain.schedule.previous_time import newest_at_or_before
+from tocsin.domain.schedule.zones import local_day
 from tocsin.store.sql.common.ids import CHUNK
 from tocsin.store.sql.executions.missing_history import load_successes_since
 from tocsin.store.sql.executions.period_runs import (
     WINDOWS_READ,
+    load_earliest_period,
     load_scheduled_runs,
     load_skipped_ranges,
     load_windows,
 )
+from tocsin.store.sql.executions.tables import job_windows
 from tocsin.store.sql.jobs.tables import timers
+from tocsin.store.sql.periods.marks import load_marks, load_pauses
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
 
 UNPLANNED_RECHECK: Millis = 15 * SECOND
@@ -33,6 +38,7 @@ UNPLANNED_RECHECK: Millis = 15 * SECOND
 
 _DECIDED = frozenset({PeriodState.DONE, PeriodState.IN_PROGRESS})
 
+_HAD_WINDOWS = select(job_windows.c.job_id).where(job_windows.c.job_id == bindparam("of"))
 _TIMER = select(timers.c.fire_at).where(timers.c.job_id == bindparam("of"))
 
 
@@ -59,7 +65,12 @@ def load_periods(
     evidence = {key: Evidence(runs=groups.get(key, ())) for key in keys}
     periods = {key: derive_period(job, key, found) for key, found in evidence.items()}
     undecided = sorted(key for key, period in periods.items() if period.state not in _DECIDED)
-    if job.spec.target.uses_since:
+    if not undecided:
+        return periods
+    marks = load_marks(conn, job.id, undecided[0].time, undecided[-1].time)
+    for key in marks.keys() & undecided:
+        evidence[key] = replace(evidence[key], mark=marks[key])
+    if job.spec.target.uses_since or conn.scalar(_HAD_WINDOWS, {"of": job.id}):
         _add_windows(conn, job, evidence, [key for key in undecided if periods[key].is_usual])
     if orphans := [key for key in undecided if not _has_first_run(evidence[key])]:
         _add_surroundings(conn, job, evidence, orphans, now)
@@ -132,17 +143,26 @@ def _add_surroundings(
     unplanned: set[Millis] = set()
     rescheduled: set[Millis] = set()
     ranges: list[Execution] = []
+    invented: set[Millis] = set()
+    pauses: list[Pause] = []
     if not schedule.is_on_demand and (times := [key.time for key in keys if not key.trigger_id]):
         first = load_first_unplanned(conn, job.id) or now + 1
         with suppress(ValueError):  # An unknown time zone must not fail the transaction.
             unplanned = {at for at in times if at >= first and schedule.next_after(at - 1) == at}
             if planned := [at for at in times if at < first]:
                 ranges = load_skipped_ranges(conn, job.id, planned[0], planned[-1])
-                rescheduled = _find_rescheduled(conn, job, planned)
+                pauses = load_pauses(conn, job.id, planned[0], planned[-1])
+                past = load_past_schedules(conn, job.id)
+                invented = _find_invented(conn, job, past, planned)
+                rescheduled = invented | _infer_rescheduled(conn, job, past, planned)
     starts = [run.fire_time for run in ranges]
     for key in keys:
         runs = evidence[key].runs
-        if key.is_regular and (position := bisect_right(starts, key.time)):
+        if (
+            key.is_regular
+            and key.time not in invented
+            and (position := bisect_right(starts, key.time))
+        ):
             skipped = ranges[position - 1]
             runs = [*runs, skipped] if key.time <= (skipped.skipped_until or 0) else runs
         evidence[key] = replace(
@@ -151,18 +171,39 @@ def _add_surroundings(
             unplanned=key.is_regular and key.time in unplanned,
             expired=key.time < known_from,
             rescheduled=evidence[key].rescheduled or key.time in rescheduled,
+            paused_by_rule=key.is_regular
+            and any(pause.by_rule and pause.includes(key.time) for pause in pauses),
         )
 
 
-def _find_rescheduled(conn: Connection, job: Job, times: Sequence[Millis]) -> set[Millis]:
-    """Return the times that only one of two schedules has, and those next to a run for one."""
+def _find_invented(
+    conn: Connection, job: Job, past: Sequence[PastSchedule], times: Sequence[Millis]
+) -> set[Millis]:
+    """Return the times that only a later schedule has, from the day of the job's earliest run."""
+    edited_at = past[-1].until if past else -1
+    found = {time for time in times if time <= edited_at and not was_scheduled(job, past, time)}
+    if not found or (earliest := load_earliest_period(conn, job.id, edited_at)) is None:
+        return set()
+    first, _ = local_day(earliest, job.spec.schedule.timezone)
+    return {time for time in found if time >= first}
+
+
+def _infer_rescheduled(
+    conn: Connection, job: Job, past: Sequence[PastSchedule], times: Sequence[Millis]
+) -> set[Millis]:
+    """Return the times that the job did not have, and those next to a run of another schedule.
+
+    Calendars, and versions before format 5, change a schedule without a record.
+    """
     schedule = job.spec.schedule
-    past = load_past_schedules(conn, job.id) if job.spec.target.uses_since else []
+    recorded = {
+        time for time in times if past and time <= past[-1].until and was_scheduled(job, past, time)
+    }
+    if not (times := [time for time in times if time not in recorded]):
+        return set()
+    known = past if job.spec.target.uses_since else []
     found = {
-        time
-        for time in times
-        if time >= job.created_at
-        and not (schedule.fires_at(time) and was_scheduled(job, past, time))
+        time for time in times if time >= job.created_at and not was_scheduled(job, known, time)
     }
     for run in _load_neighbours(conn, job, times):
         if not schedule.fires_at(run.fire_time):
@@ -170,7 +211,7 @@ def _find_rescheduled(conn: Connection, job: Job, times: Sequence[Millis]) -> se
             earlier = times[max(0, bisect_left(times, run.fire_time) - 1)]
             if earlier < run.fire_time < (schedule.next_after(earlier) or MAX_INSTANT):
                 found.add(earlier)
-    return found
+    return found - recorded
 
 
 def _load_neighbours(conn: Connection, job: Job, times: Sequence[Millis]) -> Iterator[Execution]:

@@ -1,12 +1,13 @@
 """The SQL implementation of ``PeriodReader``."""
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import cached_property
 
-from sqlalchemy import Connection, bindparam, select
+from sqlalchemy import Connection, bindparam, select, text
 from typing_extensions import override
 
+from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.dependencies.model import Need
 from tocsin.domain.dependencies.pairing import LinkedParent
 from tocsin.domain.errors import Conflict
@@ -16,12 +17,17 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
+from tocsin.domain.periods.marks import Mark
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.periods.windows import add_uncertain_times
 from tocsin.domain.resources.references import CAN_RUN
 from tocsin.domain.sources.model import Source
+from tocsin.store.sql.backfills.tables import RUNNING, backfills
+from tocsin.store.sql.common.codecs import StructCodec
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import sorted_chunks
 from tocsin.store.sql.common.job_cache import JobCache
 from tocsin.store.sql.common.rows import try_decode_execution
 from tocsin.store.sql.common.transaction import Transaction
@@ -44,12 +50,20 @@ from tocsin.store.sql.executions.period_runs import (
 )
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.trigger_bodies import read_body
+from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
+from tocsin.store.sql.periods.entries import list_entry_keys
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
+from tocsin.store.sql.periods.marks import load_marks
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
 from tocsin.store.sql.sources.rows import SourceLookup
 
 _BY_ID = select(executions).where(executions.c.id == bindparam("key"))
+_HOOKS = select(job_hooks.c.job_id).where(in_ids(job_hooks.c.job_id))
+_RUNNING = (
+    select(backfills.c.job_id, backfills.c.data).where(text(RUNNING)).order_by(backfills.c.check_at)
+)
+_BACKFILL = StructCodec(Backfill)
 
 
 def read_periods_in(tx: Transaction, now: Millis) -> "SqlPeriodReader":
@@ -77,6 +91,8 @@ class SqlPeriodReader(PeriodReader):
         self._schedules: dict[str, Sequence[PastSchedule]] = {}
         self._children: dict[tuple[str, int], Sequence[Job]] = {}
         self._results: dict[tuple[str, Need], bool] = {}
+        self._entries: dict[str, Sequence[PeriodKey]] = {}
+        self._hooks: dict[str, bool] = {}
         self._monitors: dict[str, MonitorResults] = {}
 
     @override
@@ -139,6 +155,38 @@ class SqlPeriodReader(PeriodReader):
         row = self._conn.execute(_BY_ID, {"key": execution_id}).first()
         run = None if row is None else try_decode_execution(row)
         return run and read_body(self._conn, run)
+
+    @override
+    def load_job(self, job_id: str) -> Job | None:
+        return self._links.load_jobs([job_id]).get(job_id)
+
+    @override
+    def load_marks(self, subject_id: str, first: Millis, last: Millis) -> Mapping[PeriodKey, Mark]:
+        return load_marks(self._conn, subject_id, first, last)
+
+    @override
+    def list_entries(self, job: Job) -> Sequence[PeriodKey]:
+        if job.id not in self._entries:
+            self._entries[job.id] = list_entry_keys(self._conn, job.id)
+        return self._entries[job.id]
+
+    def preload_trigger_urls(self, job_ids: Iterable[str]) -> None:
+        """Look up the trigger URLs of many jobs at once."""
+        for ids in sorted_chunks(set(job_ids) - self._hooks.keys()):
+            found = set(self._conn.scalars(_HOOKS, {"ids": ids}))
+            self._hooks |= {job_id: job_id in found for job_id in ids}
+
+    @override
+    def has_trigger_url(self, job: Job) -> bool:
+        if job.id not in self._hooks:
+            self.preload_trigger_urls([job.id])
+        return self._hooks[job.id]
+
+    @override
+    def find_running_repair(self, job: Job) -> Backfill | None:
+        data = self._running_backfills.get(job.id)
+        backfill = None if data is None else _BACKFILL.try_load(data)
+        return backfill if backfill and backfill.repair else None
 
     @override
     def first_unplanned(self, job: Job) -> Millis | None:
@@ -251,3 +299,7 @@ class SqlPeriodReader(PeriodReader):
     @cached_property
     def _has_caught_up(self) -> bool:
         return has_caught_up_after_outage(self._conn, self.now)
+
+    @cached_property
+    def _running_backfills(self) -> dict[str, str]:
+        return dict(self._conn.execute(_RUNNING).all())

@@ -15,6 +15,7 @@ from tocsin.domain.executions.since_windows import (
 )
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobSpec
+from tocsin.domain.periods.marking import move_window_start
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period, has_unknown_outcome
 from tocsin.domain.periods.windows import (
@@ -129,6 +130,17 @@ def revise_windows(conn: Connection, job: Job, old: JobSpec, now: Millis) -> Non
     add_past_schedule(conn, job, old.schedule, now)
     if job.spec.target.uses_since and not old.target.uses_since:
         conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
+    elif old.target.uses_since and not job.spec.target.uses_since:
+        # The row says that the job's history may have windows.
+        insert_new_rows(conn, job_windows, [{"job_id": job.id, "covered_until": now}])
+
+
+def move_window_past(tx: Transaction, job: Job, marked: Sequence[Period], now: Millis) -> None:
+    """Begin a job's next window after marked periods; see ``move_window_start``."""
+    reader = read_periods_in(tx, now)
+    start = _load_covered(tx.conn, reader, {job.id: (job, marked[0].key.time)})[job.id]
+    end = move_window_start(reader, job, start, marked)
+    tx.conn.execute(_ADVANCE, {"job": job.id, "since": start, "until": end})
 
 
 def _load_covered(

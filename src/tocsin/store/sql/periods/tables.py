@@ -1,8 +1,8 @@
-"""The table of earlier schedules."""
+"""What is recorded about periods besides their executions."""
 
-from sqlalchemy import BigInteger, Column, Table, Text
+from sqlalchemy import BigInteger, Boolean, Column, Index, Table, Text
 
-from tocsin.store.sql.common.columns import Id, metadata
+from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 
 past_schedules = Table(
     "past_schedules",
@@ -10,5 +10,81 @@ past_schedules = Table(
     Column("job_id", Id, primary_key=True),
     Column("replaced_at", BigInteger, primary_key=True, autoincrement=False),
     Column("schedule", Text, nullable=False),
+    sqlite_with_rowid=False,
+)
+
+# See `Pause`.
+past_pauses = Table(
+    "past_pauses",
+    metadata,
+    Column("subject_id", Id, primary_key=True),
+    Column("began_at", BigInteger, primary_key=True, autoincrement=False),
+    Column("ended_at", BigInteger),
+    Column("by_rule", Boolean, nullable=False),
+    sqlite_with_rowid=False,
+)
+PAUSED_BY_RULE = "by_rule AND ended_at IS NULL"
+partial_index("past_pauses_by_rule", past_pauses.c.subject_id, where=PAUSED_BY_RULE)
+
+# See `Mark`. The subject is a job or a monitor.
+period_marks = Table(
+    "period_marks",
+    metadata,
+    Column("subject_id", Id, primary_key=True),
+    Column("fire_time", BigInteger, primary_key=True, autoincrement=False),
+    Column("trigger_id", Name, primary_key=True),
+    Column("variant", Name, primary_key=True),
+    Column("kind", Text, nullable=False),
+    Column("marked_at", BigInteger, nullable=False),
+    Column("marked_by", Text, nullable=False),
+    Column("note", Text),
+    sqlite_with_rowid=False,
+)
+
+# The list of undone work. It and the tables below are written under `lock_incidents`.
+undone_periods = Table(
+    "undone_periods",
+    metadata,
+    Column("job_id", Id, primary_key=True),
+    Column("fire_time", BigInteger, primary_key=True, autoincrement=False),
+    Column("trigger_id", Name, primary_key=True),
+    Column("variant", Name, primary_key=True),
+    Column("namespace", Name, nullable=False),
+    Column("listed_at", BigInteger, nullable=False),
+    sqlite_with_rowid=False,
+)
+Index(
+    "undone_periods_newest",
+    *undone_periods.c["namespace", "fire_time", "job_id", "trigger_id", "variant"],
+)
+Index("undone_periods_listed", undone_periods.c.listed_at)
+
+# The periods whose executions retention spares for an entry: its own, and its parents'.
+retained_periods = Table(
+    "retained_periods",
+    metadata,
+    Column("entry_job_id", Id, primary_key=True),
+    Column("entry_time", BigInteger, primary_key=True, autoincrement=False),
+    Column("job_id", Id, primary_key=True),
+    Column("fire_time", BigInteger, primary_key=True, autoincrement=False),
+    sqlite_with_rowid=False,
+)
+Index("retained_periods_job", retained_periods.c.job_id, retained_periods.c.fire_time)
+
+expired_undone_periods = Table(
+    "expired_undone_periods",
+    metadata,
+    Column("namespace", Name, primary_key=True),
+    Column("job_id", Id, primary_key=True),
+    Column("periods", BigInteger, nullable=False),
+    sqlite_with_rowid=False,
+)
+
+# The problems about undone work that have yet to be reported.
+undone_warnings = Table(
+    "undone_warnings",
+    metadata,
+    Column("id", Id, primary_key=True),
+    Column("problem", Text, nullable=False),
     sqlite_with_rowid=False,
 )

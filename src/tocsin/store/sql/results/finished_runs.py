@@ -10,7 +10,7 @@ from functools import partial
 
 from tocsin.domain.alerts.rules_and_silences import NO_LIMITS, RunLimits
 from tocsin.domain.executions.finished_runs import Outcomes
-from tocsin.domain.executions.model import Execution
+from tocsin.domain.executions.model import Execution, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.reliability.counts import JobLookup
 from tocsin.store.port.dependencies import DependencyChanges
@@ -28,7 +28,9 @@ from tocsin.store.sql.dependencies.work import note_changed_runs
 from tocsin.store.sql.executions.success_gaps import shorten_gaps
 from tocsin.store.sql.periods.since_windows import advance_windows
 from tocsin.store.sql.reliability.journal import append_results
+from tocsin.store.sql.results.extra_runs import question_latest_periods
 from tocsin.store.sql.results.job_health import update_job_health
+from tocsin.store.sql.results.undone_work import update_list, warn_of_incomplete_parents
 from tocsin.store.sql.stats.counters import EXCUSED, namespaced_name
 
 NO_NODE = ""
@@ -52,6 +54,10 @@ def record_outcomes(
     ``cached`` looks up jobs in memory, which avoids a database query for them.
     """
     conn = tx.conn
+    if extra := [
+        run for run in runs if run.context and run.context.extra and run.state is State.SUCCEEDED
+    ]:
+        runs = [*runs, *question_latest_periods(tx, extra)]
     ended = Outcomes(runs, running, partial(counts_for_job, tx))
     if ended.reruns:
         record_backfill_results(tx, ended.reruns)
@@ -72,6 +78,9 @@ def finish_transaction(
     """Act on what is noted in ``tx``. Children come first, because their runs may end too."""
     changes = None if tx.dependencies is None else update_children(tx, tx.dependencies)
     tx.write_counters()
+    update_list(tx)
+    if tx.periods.released:
+        warn_of_incomplete_parents(tx)
     update_incidents(tx)
     if tx.alerts.ended:
         queue_output_messages(tx, tx.alerts.ended)

@@ -283,6 +283,8 @@ class WaitResolver:
         overlap, now = job.spec.execution_overlap, self._now
         due = max(now, run.due) if run.trigger is TriggerKind.RETRY else now  # Retries are paced.
         run = replace(_with_wait(run, decision.wait), reason=None, due=due, available_at=due)
+        if run.trigger is TriggerKind.SCHEDULE and not job.spec.schedule.is_on_demand:
+            self._tx.periods.released.append((job, run))
         if overlap is Overlap.ALLOW:
             return [run]
         if (counts := live.get(job.id)) is None:

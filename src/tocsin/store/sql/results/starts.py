@@ -154,7 +154,8 @@ class _Starter:
             return jobs
         reader = SqlPeriodReader(self._tx.conn, self._tx.cache, self._work.now, unstarted=False)
         reader.preload_periods((job.id, key) for job in jobs)
-        return [job for job in jobs if not find_covering_run(reader.load_periods(job, [key])[key])]
+        periods = ((job, reader.load_periods(job, [key])[key]) for job in jobs)
+        return [job for job, own in periods if not (own.is_marked or find_covering_run(own))]
 
 
 def _measure(row: Any) -> int:

@@ -1,0 +1,44 @@
+"""What is recorded about a period besides its runs."""
+
+from enum import StrEnum
+from typing import NamedTuple
+
+from tocsin.domain.instant import Millis
+from tocsin.domain.value import Value
+
+
+class MarkKind(StrEnum):
+    """A person's decision about a period, or the reason why it needs one."""
+
+    DONE = "done"
+    SKIPPED = "skipped"
+    EXTRA_RUN = "extra_run"
+    """An extra run succeeded while it was the latest period, and not done."""
+    BACKFILL_CANCELLED = "backfill_cancelled"
+
+
+class Mark(Value, frozen=True, kw_only=True):
+    """A period's latest mark. It counts until a run that ends later has a result."""
+
+    kind: MarkKind
+    at: Millis
+    by: str = ""
+    note: str | None = None
+
+    @property
+    def settles(self) -> bool:
+        """Whether it is a person's decision."""
+        return self.kind in {MarkKind.DONE, MarkKind.SKIPPED}
+
+
+class Pause(NamedTuple):
+    """A past or present pause of a job or monitor."""
+
+    began_at: Millis
+    ended_at: Millis | None
+    by_rule: bool
+    """Whether ``pause_after`` began it, so that nobody has decided to skip its times."""
+
+    def includes(self, time: Millis) -> bool:
+        """Whether a scheduled time fell into it."""
+        return self.began_at < time and (self.ended_at is None or time <= self.ended_at)

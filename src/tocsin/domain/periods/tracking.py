@@ -1,0 +1,154 @@
+"""The list of undone work: which jobs it tracks, and which periods a run or a pause puts on it."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from typing import NamedTuple
+
+from tocsin.domain.calls.placeholders import DATE_NAMES
+from tocsin.domain.executions.model import Execution, State, TriggerKind
+from tocsin.domain.executions.run_context import NO_CONTEXT
+from tocsin.domain.executions.since_windows import find_time_before, find_window
+from tocsin.domain.instant import DAY, HOUR, Millis
+from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, MisfirePolicy, Track
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import list_newest_times
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.starts import find_schedule_at
+from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
+from tocsin.domain.periods.windows import load_periods_between
+
+MAX_ENTRIES = 1_000
+ENTRY_RETENTION: Millis = 400 * DAY
+"""A job keeps its newest entries for so long. Expired ones are only counted."""
+
+_MONTH: Millis = 20 * DAY
+"""The shortest gap of a monthly schedule whose runs a calendar moves."""
+
+_RUNS_READ = 50
+
+
+class Entry(NamedTuple):
+    """A period of a job."""
+
+    job: Job
+    period: Period
+
+
+def find_track(reader: PeriodReader, job: Job) -> Track:
+    """Return a job's ``track``, or else what its definition and its ancestors imply."""
+    unvisited, seen = [job], {job.id}
+    while unvisited:
+        member = unvisited.pop()
+        if member.spec.track is Track.LATEST:
+            continue
+        if member.spec.track is Track.EVERY or _needs_every_period(reader, member):
+            return Track.EVERY
+        for parent in reader.list_parents(member):
+            if isinstance(parent.subject, Job) and parent.id not in seen:
+                seen.add(parent.id)
+                unvisited.append(parent.subject)
+    return Track.LATEST
+
+
+def _needs_every_period(reader: PeriodReader, job: Job) -> bool:
+    spec = job.spec
+    if spec.schedule.is_once:
+        return False
+    gap = spec.schedule.shortest_gap() or 0
+    if spec.misfire.policy is MisfirePolicy.ALL or spec.target.uses_since or gap >= _MONTH:
+        return True
+    names = (name for _, name in spec.target.placeholders())
+    return reader.has_trigger_url(job) or (
+        gap >= HOUR
+        and (
+            spec.delivery is DeliveryMode.AT_MOST_ONCE
+            or any(name.startswith(("fire_time", *DATE_NAMES)) for name in names)
+            or bool(spec.after or reader.list_children(job.id, 1))
+        )
+    )
+
+
+def may_have_entries(reader: PeriodReader, job: Job) -> bool:
+    """Whether any period of a job can get on the list now."""
+    spec = job.spec
+    if spec.schedule.is_once or job.status in {JobStatus.DELETED, JobStatus.CANCELLED}:
+        return False
+    may_be_uncertain = spec.schedule.is_on_demand and spec.delivery is DeliveryMode.AT_MOST_ONCE
+    return may_be_uncertain or find_track(reader, job) is Track.EVERY
+
+
+def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) -> list[Period]:
+    """Return those of a job's periods that get on the list, if they have just changed."""
+    undone = [
+        period for period in periods if period.is_undone and not is_extra(reader, job, period)
+    ]
+    if not undone or not may_have_entries(reader, job):
+        return []
+    if find_track(reader, job) is Track.EVERY:
+        return undone
+    return [period for period in undone if period.state is PeriodState.UNCERTAIN]
+
+
+def is_extra(reader: PeriodReader, job: Job, period: Period) -> bool:
+    """Whether a period is a scheduled job's trigger without a date, custom inputs or a delivery."""
+    if not (period.key.trigger_id and period.runs):
+        return False
+    first = period.runs[-1]
+    if (recorded := (first.context or NO_CONTEXT).extra) is not None:
+        return recorded
+    if first.is_custom or first.trigger is not TriggerKind.MANUAL:
+        return False
+    schedule = find_schedule_at(job, reader.list_past_schedules(job), first.fire_time)
+    return not (schedule.is_on_demand or reader.has_trigger_url(job))  # Before format 6.
+
+
+def find_changed_keys(reader: PeriodReader, job: Job, runs: Sequence[Execution]) -> set[PeriodKey]:
+    """Return the periods whose state the end of some runs may have changed."""
+    keys = set(reader.find_periods_of(job, runs).values())
+    for run in runs:
+        if run.skipped_until:
+            keys.update(list_scheduled_keys(reader, job, run.fire_time, run.skipped_until))
+        elif window := find_window(run):
+            since, end = window
+            keys.update(key for key in reader.list_entries(job) if since < key.time <= end)
+            if run.state is not State.SUCCEEDED:
+                inside = load_periods_between(reader, job, since, end)
+                keys.update(period.key for period in inside if period.runs or period.uncertain_call)
+    return keys
+
+
+def list_scheduled_keys(
+    reader: PeriodReader, job: Job, first: Millis, last: Millis
+) -> Iterator[PeriodKey]:
+    """Yield the newest periods in ``[first, last]``, by the schedules of their time."""
+    for until, schedule in (*reader.list_past_schedules(job), (last, job.spec.schedule)):
+        with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+            yield from map(
+                PeriodKey, list_newest_times(schedule, first, min(last, until), MAX_ENTRIES)
+            )
+        first = max(first, until + 1)
+
+
+def find_latest_period(reader: PeriodReader, job: Job) -> Period | None:
+    """Return the newest period that was due, or an unscheduled job's newest."""
+    schedule, now = job.spec.schedule, reader.now
+    keys, _ = reader.find_keys(job, 0, now, limit=_RUNS_READ)
+    if not schedule.is_on_demand:
+        keys = {key for key in keys if key.is_regular}
+        keys |= {PeriodKey(time) for time in [find_time_before(schedule, now + 1)] if time}
+    periods = reader.load_periods(job, sorted(keys, reverse=True)[:2]).values()
+    never_due = {Cause.SCHEDULE_CHANGED, Cause.BEFORE_CREATION, Cause.NO_RUN}
+    return next((period for period in periods if period.reason not in never_due), None)
+
+
+def may_be_done_by_extra_run(job: Job, latest: Period) -> bool:
+    """Whether a job's latest period needs a check after an extra run has succeeded."""
+    is_blocked = latest.awaits_parents and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
+    return latest.status is Status.NOT_DONE or (is_blocked and latest.reason is Cause.BLOCKED)
+
+
+def count_unattended_entries(reader: PeriodReader, job: Job) -> int:
+    """Count a job's entries that no run or repair is doing."""
+    repair = reader.find_running_repair(job)
+    keys = [key for key in reader.list_entries(job) if not (repair and repair.will_run(key))]
+    return sum(period.is_undone for period in reader.load_periods(job, keys).values())

@@ -1,0 +1,177 @@
+"""Marking the periods of jobs and monitors as done or skipped."""
+
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from typing import Annotated, Literal, Protocol, Required
+
+from pydantic import Field, with_config
+
+from tocsin.cluster.bus import Bus, ExecutionsChanged, JobsChanged
+from tocsin.domain.access.audit import AuditEntry, AuditSubject
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.dependencies.pairing import LinkedParent
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.formats import Feature
+from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.jobs.model import Job, Json
+from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marking import find_dependent_periods, select_for_mark
+from tocsin.domain.periods.marks import Mark, MarkKind
+from tocsin.domain.periods.monitors import load_monitor_periods, require_markable
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Period
+from tocsin.domain.periods.tracking import MAX_ENTRIES, Entry
+from tocsin.services.common.notes import NoteIn
+from tocsin.services.common.scope import AuditedService
+from tocsin.services.common.upgrade_guard import UpgradeGuard
+from tocsin.services.common.validation import STRICT, validate_input
+from tocsin.services.jobs.indirect_changes import (
+    IndirectChanges,
+    IndirectChangeStore,
+    require_reach,
+)
+from tocsin.services.jobs.started_jobs import Runs
+from tocsin.services.periods.references import PeriodRef, read_period
+from tocsin.store.port import NodeReader, PeriodStore
+from tocsin.store.port.monitors import MonitorWithState
+
+
+@with_config(STRICT)
+class MarkIn(NoteIn, total=False):
+    """A person's decision about past periods, or the next one."""
+
+    status: Required[Literal["done", "skipped"]]
+    periods: Required[Annotated[list[PeriodRef], Field(min_length=1, max_length=MAX_ENTRIES)]]
+    downstream: Annotated[
+        bool | None, Field(description="Also skip the `dependents`, which would stay blocked.")
+    ]
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class MarkView:
+    """The periods of a mark, and its effect on other jobs."""
+
+    subject: Job | Monitor
+    periods: Sequence[Period]
+    starts: Sequence[str]
+    """The names of the jobs that may start because the periods are done."""
+    dependents: Sequence[Entry]
+    """The periods of descendants that needed them."""
+
+
+class _Store(IndirectChangeStore, NodeReader, PeriodStore, Protocol): ...
+
+
+class MarkService(AuditedService[_Store]):
+    """Records that periods were done elsewhere, or are not wanted."""
+
+    def __init__(
+        self, *, store: _Store, bus: Bus, now: Callable[[], Millis], new_id: Callable[[], str]
+    ) -> None:
+        super().__init__(store=store, now=now, new_id=new_id)
+        self._bus = bus
+
+    async def mark(
+        self, target: Job | MonitorWithState, data: object, *, preview: bool
+    ) -> MarkView:
+        """Mark periods of a job or monitor that the caller can see; repeating it changes nothing.
+
+        Raises ``InvalidInput`` for an unknown period, ``Conflict`` during a call, and ``Forbidden``
+        if it would start or skip a job beyond the caller's reach.
+        """
+        fields, now = validate_input(MarkIn, data), self._now()
+        note = (fields.get("note") or "").strip() or None
+        mark = Mark(kind=MarkKind(fields["status"]), at=now, by=self._scope.actor.name, note=note)
+        subject = target if isinstance(target, Job) else target.monitor
+        if fields.get("downstream") and mark.kind is MarkKind.DONE:
+            raise InvalidInput.of("downstream", "applies only to the status skipped", "conflict")
+        (await UpgradeGuard.load(self._store)).require([Feature(6, "mark", "status")])
+
+        def plan(reader: PeriodReader) -> tuple[list[PeriodKey], list[Entry]]:
+            keys = sorted({read_period(reader, subject, text) for text in fields["periods"]})
+            if isinstance(target, Job):
+                select_for_mark(reader, target, keys, mark)
+            else:
+                require_markable(reader, _as_parent(target), keys, mark)
+            return keys, find_dependent_periods(reader, subject.id, keys)
+
+        keys, dependents = await self._store.read_periods(plan, now=now)
+        started = await self._review_starts(subject, keys) if mark.kind is MarkKind.DONE else []
+        followers = dependents if fields.get("downstream") else []
+        for job, _ in followers:
+            require_reach(self._scope, job)
+        if not preview:
+            await self._save(subject, keys, followers, mark, started)
+        return MarkView(
+            subject=subject,
+            periods=await self._store.read_periods(
+                lambda reader: _load(reader, target, keys), now=now
+            ),
+            starts=[entry.subject.name or "" for entry in started],
+            dependents=[entry for entry in dependents if self._scope.can_see(entry.job)],
+        )
+
+    async def _review_starts(
+        self, subject: Job | Monitor, keys: Sequence[PeriodKey]
+    ) -> list[AuditEntry]:
+        reviewer, first, last = IndirectChanges.of(self), keys[0].time, keys[-1].time
+        if isinstance(subject, Job):
+            return await reviewer.review_runs([Runs(subject, first, last)], subject)
+        waiting = await self._store.list_waiting_children(subject.id, first, last)
+        jobs = await self._store.get_jobs([child.job_id for child in waiting])
+        runs = [Runs(jobs[child.job_id], child.first, child.last) for child in waiting]
+        direct = reviewer.review_action("job.trigger", list(jobs.values()), subject)
+        return [*direct, *await reviewer.review_runs(runs, subject)]
+
+    async def _save(
+        self,
+        subject: Job | Monitor,
+        keys: Sequence[PeriodKey],
+        followers: Sequence[Entry],
+        mark: Mark,
+        started: Sequence[AuditEntry],
+    ) -> None:
+        by_id = defaultdict(list, {subject.id: list(keys)})
+        subjects = {subject.id: subject} | {job.id: job for job, _ in followers}
+        for job, period in followers:
+            by_id[job.id].append(period.key)
+        audit = [self._audit_entry(subjects[id_], own, mark) for id_, own in by_id.items()]
+        monitor = subject if isinstance(subject, Monitor) else None
+        result = await self._store.mark_periods(
+            by_id, mark, monitor=monitor, audit=[*audit, *started]
+        )
+        if result.ended:
+            self._bus.publish(ExecutionsChanged(executions=result.ended))
+        if result.changed_jobs:
+            self._bus.publish(JobsChanged(change="updated", jobs=result.changed_jobs, due_at=None))
+
+    def _audit_entry(
+        self, subject: Job | Monitor, keys: Sequence[PeriodKey], mark: Mark
+    ) -> AuditEntry:
+        kind = "job" if isinstance(subject, Job) else "monitor"
+        details: dict[str, Json] = {
+            "marked": mark.kind.value,
+            "periods": [format_instant(key.time) for key in keys],
+            **({"note": mark.note} if mark.note else {}),
+        }
+        named = AuditSubject(type=kind, id=subject.id, name=subject.name)
+        return self._new_audit_entry(f"{kind}.mark", named, after=details)
+
+
+def _as_parent(target: MonitorWithState) -> LinkedParent:
+    monitor = target.monitor
+    return LinkedParent(
+        kind=SubjectKind.MONITOR, id=monitor.id, subject=monitor, state=target.state
+    )
+
+
+def _load(
+    reader: PeriodReader, target: Job | MonitorWithState, keys: Sequence[PeriodKey]
+) -> list[Period]:
+    if isinstance(target, Job):
+        return list(reader.load_periods(reader.load_job(target.id) or target, keys).values())
+    return list(
+        load_monitor_periods(reader, _as_parent(target), [key.time for key in keys]).values()
+    )

@@ -1,0 +1,140 @@
+"""The rows of the list of undone work. Writing needs ``lock_incidents``."""
+
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from typing import Any
+
+from sqlalchemy import (
+    ColumnElement,
+    Connection,
+    FromClause,
+    Table,
+    bindparam,
+    delete,
+    exists,
+    func,
+    select,
+    tuple_,
+    update,
+)
+
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.tracking import MAX_ENTRIES
+from tocsin.store.port.periods import UndoneCount, UndoneQuery
+from tocsin.store.sql.common.id_lists import in_ids
+from tocsin.store.sql.common.ids import sorted_chunks
+from tocsin.store.sql.common.rows import sanitize_text
+from tocsin.store.sql.common.upsert import insert_new_rows
+from tocsin.store.sql.jobs.tables import jobs
+from tocsin.store.sql.jobs.tag_filters import tag_conditions
+from tocsin.store.sql.periods.marks import key_columns
+from tocsin.store.sql.periods.tables import expired_undone_periods, retained_periods, undone_periods
+
+entry, _retained = undone_periods.c, retained_periods.c
+_KEY = entry.fire_time, entry.trigger_id, entry.variant
+_OF_JOB = entry.job_id == bindparam("of")
+_KEYS = select(*_KEY).where(_OF_JOB).order_by(*_KEY)
+_WITH_ENTRIES = select(jobs.c.id).where(
+    in_ids(jobs.c.id),
+    select(entry.job_id).where(entry.job_id == jobs.c.id).limit(1).scalar_subquery().is_not(None),
+)
+_DELETE = delete(undone_periods).where(_OF_JOB, *(part == bindparam(part.name) for part in _KEY))
+_RELEASE = delete(retained_periods).where(
+    _retained.entry_job_id == bindparam("of"),
+    _retained.entry_time == bindparam("fire_time"),
+    ~exists().where(_OF_JOB, entry.fire_time == bindparam("fire_time")),
+)
+_POSITION = entry.fire_time, entry.job_id, entry.trigger_id, entry.variant
+
+
+def has_period_in(table: Table, runs: FromClause) -> ColumnElement[bool]:
+    """Match the executions of the periods in ``undone_periods`` or ``retained_periods``."""
+    time = func.coalesce(runs.c.original_fire_time, runs.c.fire_time)
+    in_range = table.c.fire_time.between(time, func.coalesce(runs.c.skipped_until, time))
+    found = select(table.c.job_id).where(table.c.job_id == runs.c.job_id, in_range).limit(1)
+    return found.correlate(runs).scalar_subquery().is_not(None)
+
+
+def list_entry_keys(conn: Connection, job_id: str) -> list[PeriodKey]:
+    """Implement ``PeriodReader.list_entries``."""
+    return [PeriodKey(*row) for row in conn.execute(_KEYS, {"of": job_id})]
+
+
+def find_jobs_with_entries(conn: Connection, ids: Iterable[str]) -> set[str]:
+    """Return those of some jobs that have entries."""
+    return {
+        id_ for part in sorted_chunks(ids) for id_ in conn.scalars(_WITH_ENTRIES, {"ids": part})
+    }
+
+
+def add_entries(
+    conn: Connection,
+    job: Job,
+    parents: Mapping[PeriodKey, Sequence[tuple[str, Millis]]],
+    now: Millis,
+) -> None:
+    """List periods, each given with the ids and times of the parents' periods that it needs."""
+    values = {"job_id": job.id, "namespace": job.namespace, "listed_at": now}
+    insert_new_rows(conn, undone_periods, [values | key_columns(key) for key in parents])
+    retained = [
+        {"entry_job_id": job.id, "entry_time": key.time, "job_id": job_id, "fire_time": time}
+        for key, needed in parents.items()
+        for job_id, time in ((job.id, key.time), *needed)
+    ]
+    insert_new_rows(conn, retained_periods, retained)
+    expire_entries(conn, job.namespace, job.id, list_entry_keys(conn, job.id)[:-MAX_ENTRIES])
+
+
+def remove_entries(conn: Connection, job_id: str, keys: Collection[PeriodKey]) -> None:
+    """Take periods off the list, and leave their executions to retention."""
+    if rows := [{"of": job_id, **key_columns(key)} for key in keys]:
+        conn.execute(_DELETE, rows)
+        conn.execute(_RELEASE, rows)
+
+
+def expire_entries(
+    conn: Connection, namespace: str, job_id: str, keys: Collection[PeriodKey]
+) -> None:
+    """Replace entries with their count."""
+    if keys:
+        remove_entries(conn, job_id, keys)
+        table, key = expired_undone_periods, {"namespace": namespace, "job_id": job_id}
+        insert_new_rows(conn, table, [{**key, "periods": 0}])
+        conn.execute(update(table).filter_by(**key).values(periods=table.c.periods + len(keys)))
+
+
+def dismiss_expired(conn: Connection, query: UndoneQuery) -> int:
+    """Forget the count of expired entries, and return it."""
+    table = expired_undone_periods
+    return sum(conn.scalars(delete(table).where(*_match(table, query)).returning(table.c.periods)))
+
+
+def count_entries(conn: Connection, query: UndoneQuery) -> UndoneCount:
+    """Implement ``PeriodStore.count_undone``."""
+    table = expired_undone_periods
+    listed = conn.scalar(select(func.count()).where(*_match(undone_periods, query)))
+    expired = conn.scalar(select(func.sum(table.c.periods)).where(*_match(table, query)))
+    return UndoneCount(listed or 0, int(expired or 0))
+
+
+def count_by_namespace(conn: Connection) -> dict[str, int]:
+    """Implement ``PeriodStore.count_undone_by_namespace``."""
+    return dict(conn.execute(select(entry.namespace, func.count()).group_by(entry.namespace)).all())
+
+
+def list_page(conn: Connection, query: UndoneQuery) -> Sequence[Any]:
+    """Return the positions of a page's entries and of the next one, newest first."""
+    page = select(*_POSITION).where(*_match(undone_periods, query))
+    if query.before is not None:
+        page = page.where(tuple_(*_POSITION) < query.before)
+    page = page.order_by(*(part.desc() for part in _POSITION)).limit(query.limit + 1)
+    return conn.execute(page).all()
+
+
+def _match(table: Table, query: UndoneQuery) -> list[ColumnElement[bool]]:
+    if query.job_id is not None and table is undone_periods:
+        return [table.c.job_id == query.job_id]
+    tags = [] if query.any_tags is None else [list(map(sanitize_text, query.any_tags))]
+    of_job = [] if query.job_id is None else [table.c.job_id == query.job_id]
+    return [table.c.namespace == query.namespace, *of_job, *tag_conditions(tags, table.c.job_id)]

@@ -1,0 +1,97 @@
+"""The marks and the pauses of jobs and monitors."""
+
+from collections.abc import Collection, Iterable, Sequence
+
+from sqlalchemy import Connection, bindparam, delete, select, update
+
+from tocsin.domain.formats import FORMAT
+from tocsin.domain.instant import Millis
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Mark, MarkKind, Pause
+from tocsin.store.sql.common.rows import sanitize_text
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.nodes.formats import load_format
+from tocsin.store.sql.periods.tables import past_pauses, period_marks
+
+_mark, _pause = period_marks.c, past_pauses.c
+_OF_SUBJECT = select(period_marks).where(_mark.subject_id == bindparam("of"))
+_MARKS = _OF_SUBJECT.where(_mark.fire_time.between(bindparam("first"), bindparam("last")))
+_LATEST_DONE = (
+    _OF_SUBJECT.where(_mark.kind == MarkKind.DONE.value, _mark.fire_time <= _mark.marked_at)
+    .order_by(_mark.fire_time.desc())
+    .limit(1)
+)
+_PAUSE = _pause.began_at, _pause.ended_at, _pause.by_rule
+_PAUSES = select(*_PAUSE).where(
+    _pause.subject_id == bindparam("of"),
+    _pause.began_at < bindparam("last"),
+    _pause.ended_at.is_(None) | (_pause.ended_at >= bindparam("first")),
+)
+_END_PAUSE = (
+    update(past_pauses)
+    .where(_pause.subject_id == bindparam("of"), _pause.ended_at.is_(None))
+    .returning(*_PAUSE)
+)
+
+
+def load_marks(
+    conn: Connection, subject_id: str, first: Millis, last: Millis
+) -> dict[PeriodKey, Mark]:
+    """Implement ``PeriodReader.load_marks``."""
+    return {
+        PeriodKey(row.fire_time, row.trigger_id, row.variant): Mark(
+            kind=MarkKind(row.kind), at=row.marked_at, by=row.marked_by, note=row.note
+        )
+        for row in conn.execute(_MARKS, {"of": subject_id, "first": first, "last": last})
+    }
+
+
+def find_latest_done(conn: Connection, job_id: str) -> tuple[PeriodKey, Millis] | None:
+    """Return a job's latest past period that was marked as done, and when."""
+    row = conn.execute(_LATEST_DONE, {"of": job_id}).first()
+    return (
+        None
+        if row is None
+        else (PeriodKey(row.fire_time, row.trigger_id, row.variant), row.marked_at)
+    )
+
+
+def save_marks(conn: Connection, subject_id: str, keys: Iterable[PeriodKey], mark: Mark) -> None:
+    """Give periods a mark, in place of any earlier one."""
+    values = {
+        "subject_id": subject_id,
+        "kind": mark.kind.value,
+        "marked_at": mark.at,
+        "marked_by": sanitize_text(mark.by),
+        "note": mark.note and sanitize_text(mark.note),
+    }
+    upsert_rows(conn, period_marks, [{**values, **key_columns(key)} for key in sorted(keys)])
+
+
+def key_columns(key: PeriodKey) -> dict[str, str | int]:
+    """Return the columns that identify a period."""
+    return {"fire_time": key.time, "trigger_id": key.trigger_id, "variant": key.variant}
+
+
+def load_pauses(conn: Connection, subject_id: str, first: Millis, last: Millis) -> list[Pause]:
+    """Return the pauses that reach into ``[first, last]``."""
+    rows = conn.execute(_PAUSES, {"of": subject_id, "first": first, "last": last})
+    return [Pause(*row) for row in rows]
+
+
+def begin_pause(conn: Connection, subject_id: str, now: Millis, *, by_rule: bool) -> None:
+    """Record the start of a pause, unless an older node may end it without a record."""
+    if load_format(conn) >= FORMAT:
+        row = {"subject_id": subject_id, **Pause(now, None, by_rule)._asdict()}
+        upsert_rows(conn, past_pauses, [row])
+
+
+def end_pause(conn: Connection, subject_id: str, now: Millis) -> Sequence[Pause]:
+    """Record the end of a pause, and return it if its start is recorded."""
+    return [Pause(*row) for row in conn.execute(_END_PAUSE, {"of": subject_id, "ended_at": now})]
+
+
+def delete_marks_and_pauses(conn: Connection, subject_ids: Collection[str]) -> None:
+    """Forget those of jobs or monitors that are gone."""
+    for table in (period_marks, past_pauses):
+        conn.execute(delete(table).where(table.c.subject_id.in_(subject_ids)))

@@ -1,0 +1,30 @@
+"""What the success of an extra run means for its job's latest period."""
+
+from collections.abc import Sequence
+
+from tocsin.domain.executions.model import Execution, Reason
+from tocsin.domain.formats import FORMAT
+from tocsin.domain.periods.marks import Mark, MarkKind
+from tocsin.domain.periods.tracking import find_latest_period, may_be_done_by_extra_run
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.executions.unfinished import write_cancellations
+from tocsin.store.sql.executions.waiting import lock_waiting_executions
+from tocsin.store.sql.jobs.streaming import load_jobs
+from tocsin.store.sql.nodes.formats import load_format
+from tocsin.store.sql.periods.marks import save_marks
+from tocsin.store.sql.periods.reader import read_periods_in
+
+
+def question_latest_periods(tx: Transaction, successes: Sequence[Execution]) -> list[Execution]:
+    """Have a person check the periods that extra runs may have done; return the runs that end."""
+    conn, ended = tx.conn, []
+    now = max(run.finished_at or 0 for run in successes)
+    reader = read_periods_in(tx, now)
+    for job in load_jobs(conn, tx.cache, {run.job_id for run in successes}).values():
+        latest = find_latest_period(reader, job)
+        if latest and may_be_done_by_extra_run(job, latest) and load_format(conn) >= FORMAT:
+            waiting = lock_waiting_executions(conn, [run.id for run in latest.runs if run.live])
+            ended += write_cancellations(conn, waiting, Reason.SUPERSEDED, now)
+            save_marks(conn, job.id, [latest.key], Mark(kind=MarkKind.EXTRA_RUN, at=now))
+            tx.periods.note(job.id, [latest.key], now)
+    return ended

@@ -1,0 +1,157 @@
+"""Keeping the list of undone work up to date, at the end of each transaction that changes periods.
+
+An ordinary success runs no statement here.
+"""
+
+from collections import defaultdict
+from collections.abc import Collection, Sequence
+
+from sqlalchemy import Connection, select, text
+
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.components.problem import Problem
+from tocsin.domain.components.undone_work import dropped_work_problem, incomplete_parent_problem
+from tocsin.domain.executions.model import Execution, State
+from tocsin.domain.executions.since_windows import find_time_before
+from tocsin.domain.formats import FORMAT
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job, JobStatus
+from tocsin.domain.periods import tracking
+from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.marks import Pause
+from tocsin.domain.periods.parents import check_period
+from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.state import Period, Status
+from tocsin.store.port.periods import UndoneQuery
+from tocsin.store.sql.alerts.signals import lock_incidents
+from tocsin.store.sql.common.codecs import StructCodec
+from tocsin.store.sql.common.transaction import Transaction
+from tocsin.store.sql.common.upsert import upsert_rows
+from tocsin.store.sql.jobs.streaming import load_jobs
+from tocsin.store.sql.nodes.formats import load_format
+from tocsin.store.sql.periods import entries
+from tocsin.store.sql.periods.reader import read_periods_in
+from tocsin.store.sql.periods.tables import (
+    PAUSED_BY_RULE,
+    past_pauses,
+    undone_periods,
+    undone_warnings,
+)
+
+EXPIRED_PER_TRANSACTION = 500
+
+WARNING = StructCodec(Problem)
+
+_SUCCEEDED = State.SUCCEEDED
+
+
+def update_list(tx: Transaction) -> None:
+    """Add and remove the periods of the runs that have ended, and those noted in ``tx``."""
+    runs: dict[str, list[Execution]] = defaultdict(list)
+    for run in tx.alerts.ended:
+        has_window = run.context is not None and run.context.since is not None
+        if (
+            run.state is not _SUCCEEDED or run.original_fire_time or has_window
+        ) and run.finished_at:
+            runs[run.job_id].append(run)
+    if not (runs or tx.periods.changed):
+        return
+    now = max([tx.periods.now, *(run.finished_at or 0 for own in runs.values() for run in own)])
+    if not (jobs := _find_concerned_jobs(tx, runs, now)) or load_format(tx.conn) < FORMAT:
+        return
+    # Of two transactions that end runs of one period, the second then sees both results.
+    lock_incidents(tx.conn)
+    reader = read_periods_in(tx, now)
+    for job in load_jobs(tx.conn, tx.cache, jobs).values():
+        if job.status is JobStatus.DELETED:
+            entries.remove_entries(tx.conn, job.id, reader.list_entries(job))
+            entries.dismiss_expired(tx.conn, UndoneQuery(namespace=job.namespace, job_id=job.id))
+        else:
+            keys = tracking.find_changed_keys(reader, job, runs[job.id])
+            _update_entries(tx.conn, reader, job, keys | tx.periods.changed.get(job.id, set()))
+
+
+def _find_concerned_jobs(
+    tx: Transaction, runs: dict[str, list[Execution]], now: Millis
+) -> set[str]:
+    found = entries.find_jobs_with_entries(tx.conn, runs) | tx.periods.changed.keys()
+    others = [
+        job_id
+        for job_id, own in runs.items()
+        if job_id not in found
+        and any(run.state is not _SUCCEEDED or run.original_fire_time for run in own)
+    ]
+    reader = read_periods_in(tx, now)
+    reader.preload_trigger_urls(others)
+    jobs = load_jobs(tx.conn, tx.cache, others).values()
+    return found | {job.id for job in jobs if tracking.may_have_entries(reader, job)}
+
+
+def _update_entries(
+    conn: Connection, reader: PeriodReader, job: Job, keys: Collection[PeriodKey]
+) -> None:
+    periods, listed = reader.load_periods(job, keys), set(reader.list_entries(job))
+    settled = {key for key in keys if periods[key].status in {Status.DONE, Status.SKIPPED}}
+    entries.remove_entries(conn, job.id, sorted(listed & settled))
+    unlisted = [periods[key] for key in sorted(keys) if key not in listed]
+    if new := tracking.select_entries(reader, job, unlisted):
+        parents = {period.key: _list_parent_periods(reader, job, period) for period in new}
+        entries.add_entries(conn, job, parents, reader.now)
+        if any(period.was_dropped_by_outage for period in new):
+            _warn(conn, dropped_work_problem(job.namespace, reader.now))
+
+
+def _list_parent_periods(
+    reader: PeriodReader, job: Job, period: Period
+) -> list[tuple[str, Millis]]:
+    needs = period.needs or [check.need for check in check_period(reader, job, period)]
+    return [
+        (need.id, need.period) for need in needs if need.period and need.kind is SubjectKind.JOB
+    ]
+
+
+def warn_of_incomplete_parents(tx: Transaction) -> None:
+    """Warn of each released child whose parents have entries since its own previous time."""
+    conn, released = tx.conn, tx.periods.released
+    needed = {need.id for _, run in released if run.parent_wait for need in run.parent_wait.needs}
+    incomplete = entries.find_jobs_with_entries(conn, needed)
+    listed = {parent_id: entries.list_entry_keys(conn, parent_id) for parent_id in incomplete}
+    for job, run in released if listed else ():
+        end = run.logical_time
+        start = find_time_before(job.spec.schedule, end) or end
+        needs = run.parent_wait.needs if run.parent_wait else ()
+        keys = (key for need in needs for key in listed.get(need.id, ()))
+        if times := [key.time for key in keys if key.is_regular and start < key.time <= end]:
+            lock_incidents(conn)
+            _warn(conn, incomplete_parent_problem(job, times, run.due))
+
+
+def _warn(conn: Connection, problem: Problem) -> None:
+    upsert_rows(conn, undone_warnings, [{"id": problem.id, "problem": WARNING.dump(problem)}])
+
+
+def note_lost_times(tx: Transaction, job: Job, pauses: Sequence[Pause], now: Millis) -> None:
+    """Have the times listed that a job has lost to ``pause_after``, after those listed so far."""
+    reader = read_periods_in(tx, now)
+    for pause in pauses:
+        if pause.by_rule and tracking.may_have_entries(reader, job):
+            listed = (key.time for key in reader.list_entries(job) if key.is_regular)
+            first = max(pause.began_at, now - tracking.ENTRY_RETENTION, *listed) + 1
+            if keys := set(tracking.list_scheduled_keys(reader, job, first, now)):
+                tx.periods.note(job.id, keys, now)
+
+
+def review_list(tx: Transaction, *, now: Millis) -> None:
+    """Implement ``PeriodStore.review_undone``."""
+    conn, entry = tx.conn, undone_periods.c
+    rows = conn.execute(select(past_pauses).where(text(PAUSED_BY_RULE)))
+    pauses = {row.subject_id: Pause(*row[1:]) for row in rows}
+    for job in load_jobs(conn, tx.cache, pauses).values():
+        note_lost_times(tx, job, [pauses[job.id]], now)
+    old = select(undone_periods).where(entry.listed_at < now - tracking.ENTRY_RETENTION)
+    old = old.order_by(entry.listed_at)
+    if conn.execute(old.limit(1)).first():
+        lock_incidents(conn)
+        for row in conn.execute(old.limit(EXPIRED_PER_TRANSACTION)).all():
+            key = PeriodKey(row.fire_time, row.trigger_id, row.variant)
+            entries.expire_entries(conn, row.namespace, row.job_id, [key])
