@@ -27,17 +27,18 @@ NOT_AGED = {
     "filled by test_old_jobs.py": "jobs job_tags health",
     "rows of a job, deleted with it": (
         "timers job_capabilities job_deadlines job_hooks job_parents job_windows history_marks "
-        "success_gaps"
+        "success_gaps past_schedules past_pauses period_marks expired_undone_periods"
     ),
     "rows of another resource, deleted with it": (
         "monitors monitor_tags watches documents secrets runners channel_states pool_buckets "
-        "pool_states reliability_digests access_people"
+        "pool_states owner_records reliability_digests access_people"
     ),
     "unfinished work": (
-        "signals output_messages parent_waits pool_entries component_problems reliability_journal"
+        "signals output_messages parent_waits pool_entries component_problems reliability_journal "
+        "unfinished_operations job_batch_sections undone_periods retained_periods undone_warnings"
     ),
     "expired rows are deleted, whatever the retention": (
-        "nodes sessions sign_in_attempts api_keys parent_results"
+        "nodes sessions sign_in_attempts api_keys parent_results hook_refusals"
     ),
     "a fixed set of names": "counters facts",
 }

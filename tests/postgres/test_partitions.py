@@ -23,6 +23,7 @@ from tocsin.domain.backfills.selection import select_periods
 from tocsin.domain.errors import Conflict
 from tocsin.domain.executions.model import TriggerKind
 from tocsin.domain.executions.retention import Retention
+from tocsin.domain.periods.reruns import Consent
 from tocsin.store.postgres import partitions
 from tocsin.store.transfer.endpoints import PostgresEndpoint
 
@@ -106,7 +107,8 @@ async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(store, s
 
     def read_runs(reader):
         times = [row.fire_time for row in rows]
-        selection = select_periods(reader, of, times, variant="", repeat=True, accepted_until=NOW)
+        consent = Consent(NOW, settled=True, unknown=True)
+        selection = select_periods(reader, of, times, variant="", consent=consent)
         return [run.id for period in selection.wanted for run in period.runs]
 
     with pytest.raises(Conflict, match="being moved"):

@@ -81,6 +81,7 @@ EXAMPLES = {
     ("job", "owner"): {"owner": "ops"},
     ("job", "pool"): {"pool": "db"},
     ("job", "retention"): {"retention": "90d"},
+    ("job", "track"): {"track": "every"},
     ("job", "success_retention"): {"success_retention": "2d"},
     ("job", "retry.on=exit"): {"retry": {"on": ["exit"]}},
     ("job", "retry.on=keyword"): {"retry": {"on": ["keyword"]}},

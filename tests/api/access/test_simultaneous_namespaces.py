@@ -45,7 +45,6 @@ BY_TOKEN = r"/runs/|/session/password|/ping/\{check\}"
 """A token, password or runner's claim identifies the one row that these routes change."""
 
 BY_NAMESPACE = [
-    f"delete {API}/calendars/{{name}}: facts",
     f"post {API}/pools/{{name}}/resume: pool_states",
     f"put {API}/sources/{{name}}: documents",
     f"delete {API}/sources/{{name}}: documents",

@@ -1,11 +1,14 @@
 """Manual retries and edits: what every store does to the executions that wait."""
 
+from functools import partial
+
 from tests.support.build import MINUTE, NOW, execution, job, timer, triggered
 from tests.support.drive import add, by_overlap, change, claim, join, trigger
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.jobs.model import Overlap
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.repeats import find_covering_run
+from tocsin.domain.periods.reruns import Consent
 from tocsin.store.port.executions import NamedPeriod
 
 
@@ -25,10 +28,21 @@ async def test_a_retry_of_a_period_in_progress_returns_the_existing_run(store):
 
     earlier, later = retry(one, first, NOW), retry(one, first, NOW + 1)
     other_period = retry(one, execution(one, NOW - 1), NOW + 2, period=NOW - 1)
-    assert await store_retry(earlier, find_duplicate=find_covering_run) == earlier
-    assert await store_retry(later, find_duplicate=find_covering_run) == earlier
+    assert (
+        await store_retry(earlier, find_duplicate=partial(find_covering_run, consent=Consent(0)))
+        == earlier
+    )
+    assert (
+        await store_retry(later, find_duplicate=partial(find_covering_run, consent=Consent(0)))
+        == earlier
+    )
     assert await store.get_execution(later.id) is None
-    assert await store_retry(other_period, find_duplicate=find_covering_run) == other_period
+    assert (
+        await store_retry(
+            other_period, find_duplicate=partial(find_covering_run, consent=Consent(0))
+        )
+        == other_period
+    )
     assert await store_retry(later) == later
 
     keys = [PeriodKey(NOW - MINUTE), PeriodKey(NOW - 1)]

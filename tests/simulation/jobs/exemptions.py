@@ -43,6 +43,7 @@ EXEMPTIONS = {
         "* /credentials*",
     ],
     "It sends a copy of a result, and affects no run or alert.": ["Job*.notify_output"],
+    "It changes no run; tests/simulation/periods checks the list.": ["Job*.track*"],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],

@@ -6,6 +6,7 @@ import pytest
 
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP
+from tocsin.domain.periods.reruns import Consent
 from tocsin.services.backfills import service as backfills
 from tocsin.services.executions.retry_scheduler import RetryScheduler
 
@@ -132,7 +133,9 @@ async def test_a_backfill_of_the_released_version_leaves_it_out(site, monkeypatc
         patch.setattr(
             backfills,
             "select_periods",
-            lambda *given, **options: select(*given, **options | {"accepted_until": 2**60}),
+            lambda *given, **options: select(
+                *given, **options | {"consent": Consent(2**60, uncertain=True)}
+            ),
         )
         assert (await site.act(*BACKFILL))["total"] == 2
     (backfill,) = await site.items("/jobs/pay/backfills")

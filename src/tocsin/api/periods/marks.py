@@ -21,7 +21,7 @@ from tocsin.store.port.monitors import MonitorWithState
 
 _JOB = "/api/v1/jobs/{ref}/marks"
 _MONITOR = "/api/v1/monitors/{ref}/marks"
-_EXAMPLE = {"status": "done", "periods": ["latest"], "note": "Paid by hand"}
+_EXAMPLE = {"status": "done", "periods": ["next"], "note": "Paid early, by hand"}
 _DESCRIPTION = (
     "Records that periods were done elsewhere, or are not wanted, and ends their waiting runs. "
     "`done` counts as a success for children. It is refused during a call."

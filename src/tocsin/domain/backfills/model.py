@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.instant import Millis
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.reruns import Consent
 from tocsin.domain.periods.series import Series, append_time, count_times, includes_time
 from tocsin.domain.targets.description import one_line_cause
 from tocsin.domain.value import Value
@@ -163,9 +164,15 @@ class Backfill(Value, frozen=True, kw_only=True, omit_defaults=True):
         return None if (key := self.next_key) is None else key.time
 
     @property
-    def accepted_until(self) -> Millis | None:
-        """The time of its request, if that asks to repeat uncertain periods."""
-        return self.created_at if self.all or self.repeat_uncertain or self.selected else None
+    def consent(self) -> Consent:
+        """What its request runs besides periods that are not done."""
+        return Consent(
+            self.created_at,
+            settled=self.all,
+            uncertain=self.all or self.repeat_uncertain or self.selected,
+            unknown=self.all or self.selected,
+            in_doubt=self.selected or not self.repair,
+        )
 
     @property
     def awaits_parents(self) -> bool:

@@ -14,7 +14,6 @@ from tocsin.domain.executions.model import (
     State,
     TriggerKind,
     close_execution,
-    execution_id,
 )
 from tocsin.domain.executions.run_context import NO_CONTEXT, update_context, with_nominal_time
 from tocsin.domain.executions.since_windows import period_start
@@ -24,7 +23,8 @@ from tocsin.domain.jobs.parameters import with_defaults
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_period, is_stuck
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.repeats import repeat_context, with_period_key
+from tocsin.domain.periods.repeats import repeat_context
+from tocsin.domain.periods.reruns import Objection, build_rerun, find_objection, with_period_key
 from tocsin.domain.periods.starts import find_schedule_at, was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState
 
@@ -51,13 +51,14 @@ def take_turn(
     unmet = [check for check in checked if check.standing is not Standing.MET]
     is_unneeded = any(check.standing is Standing.NOT_NEEDED for check in unmet)
     stuck = [] if is_unneeded else [check for check in unmet if is_stuck(reader, check)]
-    if period.state is PeriodState.IN_PROGRESS:
+    objection = find_objection(period, backfill.consent)
+    if objection is Objection.IN_PROGRESS:
         if stuck and period.awaits_parents:  # Its own run goes on waiting, and alerts.
             return Turn(block_next(backfill, now))
         return _wait(backfill, Wait.OTHER_RUN, now)
-    if period.is_withheld(backfill.accepted_until):
+    if objection is Objection.UNCERTAIN:
         return Turn(leave_out_next(replace(backfill, uncertain=backfill.uncertain + 1), now))
-    if _needs_no_run(backfill, period, checked):
+    if _needs_no_run(backfill, period, objection, checked):
         return Turn(leave_out_next(backfill, now))
     if unmet and not (stuck or is_unneeded):
         return _wait(backfill, Wait.PARENT, now)
@@ -103,15 +104,12 @@ def _last_useful_time(check: CheckedNeed) -> Millis:
     return check.need.period or 0
 
 
-def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedNeed]) -> bool:
-    if _was_decided_since(backfill, period):
-        return True
-    if period.reason is Cause.HISTORY_EXPIRED:
-        return not (backfill.all or backfill.selected)
-    if period.state is PeriodState.WAIVED or period.is_marked:
-        return not backfill.all
+def _needs_no_run(
+    backfill: Backfill, period: Period, objection: Objection | None, checked: Sequence[CheckedNeed]
+) -> bool:
     if period.state is not PeriodState.DONE or (success := period.decided_by) is None:
-        return False
+        # An edit of the schedule does not change the periods of a backfill that is under way.
+        return objection is not None and period.reason is not Cause.SCHEDULE_CHANGED
     if backfill.variant and backfill.for_children and not success.counts_for_children:
         return False
     if not backfill.all:
@@ -120,14 +118,6 @@ def _needs_no_run(backfill: Backfill, period: Period, checked: Sequence[CheckedN
     results = (check.period.decided_by for check in checked if check.period)
     ends = [(run.finished_at or MAX_INSTANT) for run in results if run]
     return success.due > backfill.created_at and all(success.due >= end for end in ends)
-
-
-def _was_decided_since(backfill: Backfill, period: Period) -> bool:
-    """Whether a person has marked a period after the request, or put a repair's into doubt."""
-    if not (period.is_marked or (backfill.repair and period.is_in_doubt)):
-        return False
-    at = period.mark.at if period.mark else period.decided_by and period.decided_by.finished_at
-    return (at or 0) > backfill.created_at
 
 
 def _give_up(
@@ -189,21 +179,7 @@ def _build_run(
             schedule = find_schedule_at(job, past, backfill.created_at)
             context = update_context(context, period_start=period_start(schedule, key.time))
     salt = f"{backfill.id}:{key.time}:{job.version}{key.trigger_id}{key.variant}"
-    return Execution(
-        id=execution_id(job.id, now, salt),
-        job_id=job.id,
-        job_name=job.name,
-        namespace=job.namespace,
-        job_version=job.version,
-        trigger=TriggerKind.BACKFILL,
-        fire_time=now,
-        due=now,
-        state=State.PENDING,
-        available_at=now,
-        lane=job.spec.lane,
-        exact=job.spec.claim_when_due,
-        retry_of=None if before is None else before.id,
-        original_fire_time=key.time,
-        input=None if before is None else before.input,
-        context=update_context(context, repair=backfill.repair),
+    context = update_context(context, repair=backfill.repair)
+    return build_rerun(
+        job, period, before, trigger=TriggerKind.BACKFILL, context=context, salt=salt, now=now
     )

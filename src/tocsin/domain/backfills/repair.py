@@ -15,7 +15,7 @@ from tocsin.domain.dependencies.waits import name_parents
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.executions.since_windows import find_window
-from tocsin.domain.instant import Millis
+from tocsin.domain.instant import MAX_INSTANT, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.chains import find_descendants
@@ -24,6 +24,7 @@ from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.monitors import list_standbys
 from tocsin.domain.periods.parents import CheckedNeed, Standing, check_parents, needs_parents
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.reruns import Consent, Objection, find_objection
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import Entry, is_extra
 from tocsin.domain.schedule.zones import format_local_time
@@ -211,19 +212,18 @@ class _Planner:
 
     def _find_doubt(self, job: Job, period: Period) -> str | None:
         """Return why a period runs only if a person asks for it."""
-        if period.state is PeriodState.WAIVED:
-            return f"A child needs this period. To do it after all, {_how_to_run(job, period)}."
-        if (job.id, period.key) in self._selected:
-            return None
-        if period.state is PeriodState.UNCERTAIN:
+        chosen, how = (job.id, period.key) in self._selected, _how_to_run(job, period)
+        consent = Consent(MAX_INSTANT, uncertain=chosen, unknown=chosen, in_doubt=chosen)
+        objection = find_objection(period, consent)
+        if objection is Objection.UNCERTAIN:
             how = self._how_to_repeat(job, period)
             return f"Check whether the target did this work. If so, mark it as done. If not, {how}."
-        how = _how_to_run(job, period)
-        if period.state is PeriodState.UNKNOWN:
+        if objection is Objection.UNKNOWN:
             return f"Tocsin cannot tell whether this was done. If not, {how}."
-        if period.is_in_doubt or (self._selected and period.status is Status.CHECK):
+        is_passed_over = self._selected and not chosen and period.status is Status.CHECK
+        if objection is Objection.IN_DOUBT or is_passed_over:
             return f"Check whether this work is still needed. If not, mark it. If so, {how}."
-        if period.was_never_due or period.state is PeriodState.DONE:
+        if objection is Objection.SETTLED or (period.was_never_due and not chosen):
             return f"A child needs this period. To do it after all, {how}."
         return None
 

@@ -1,7 +1,7 @@
 """Which periods of a range a backfill runs, for its job and for those downstream."""
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from tocsin.domain.backfills.model import MAX_PERIODS
 from tocsin.domain.errors import InvalidInput
@@ -10,14 +10,13 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.chains import Span, find_descendants, is_within, list_spans
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.reruns import Consent, Objection, find_objection
+from tocsin.domain.periods.state import Cause, Period
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
 
 MAX_DOWNSTREAM = 50
 """The maximum number of jobs that follow one backfill."""
-
-_UNDONE = frozenset({PeriodState.OPEN, PeriodState.DROPPED, PeriodState.UNCERTAIN})
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -55,23 +54,23 @@ def select_periods(
     scheduled: Sequence[Millis],
     *,
     variant: str,
-    repeat: bool,
-    accepted_until: Millis | None,
+    consent: Consent,
 ) -> Selection:
-    """Select the open and dropped periods; with ``repeat``, all but those in progress.
-
-    For ``accepted_until``, see ``Period.is_withheld``.
-    Without ``repeat``, raises ``InvalidInput`` if a period is unknown.
-    """
+    """Select the periods that may run; raises ``InvalidInput`` if one is unknown."""
     reader.require_history(scheduled[0])
     keys = [PeriodKey(time, variant=variant) for time in scheduled]
     periods = list(reader.load_periods(job, keys).values())
-    idle = [period for period in periods if period.state is not PeriodState.IN_PROGRESS]
-    if not repeat and (unknown := [one for one in idle if one.state is PeriodState.UNKNOWN]):
+    objections = [find_objection(period, consent) for period in periods]
+    judged = list(zip(periods, objections, strict=True))
+    if unknown := [period for period, objection in judged if objection is Objection.UNKNOWN]:
         raise _unknown_history_error(unknown[-1], job.spec.schedule.timezone)
-    found = [period for period in idle if repeat or period.state in _UNDONE]
-    selection = _select_unless_withheld(job, scheduled, found, accepted_until)
-    return replace(selection, unfinished=len(periods) - len(idle))
+    return Selection(
+        job=job,
+        scheduled=scheduled,
+        wanted=[period for period, objection in judged if objection is None],
+        unfinished=objections.count(Objection.IN_PROGRESS),
+        uncertain=objections.count(Objection.UNCERTAIN),
+    )
 
 
 def select_downstream(
@@ -79,7 +78,7 @@ def select_downstream(
     root: Selection,
     *,
     repeat: bool,
-    accepted_until: Millis | None,
+    consent: Consent,
     can_see: Callable[[Job], bool],
 ) -> list[Selection]:
     """Select each descendant's own undone periods within a backfill's range, parents first.
@@ -98,28 +97,22 @@ def select_downstream(
         ]
         whole = [_list_spans(job, parent, parent.scheduled) for parent in parents]
         times = _list_times(reader, job, whole, rerun, named=can_see(job))
-        found = [
-            period
-            for period in reader.load_periods(job, list(map(PeriodKey, times))).values()
-            if period.state in _UNDONE
-            or period.state is PeriodState.IN_PROGRESS
-            or (repeat and any(is_within(spans, period.key.time) for spans in rerun))
-        ]
-        selection = _select_unless_withheld(job, times, found, accepted_until)
-        selected[job.id] = replace(selection, parent_ids=_list_followed(root, parents))
+        wanted, uncertain = [], 0
+        for period in reader.load_periods(job, list(map(PeriodKey, times))).values():
+            again = repeat and any(is_within(spans, period.key.time) for spans in rerun)
+            objection = find_objection(period, consent._replace(settled=again, unknown=again))
+            wanted += [period] if objection in (None, Objection.IN_PROGRESS) else []
+            uncertain += objection is Objection.UNCERTAIN
+        selected[job.id] = Selection(
+            job=job,
+            scheduled=times,
+            wanted=wanted,
+            uncertain=uncertain,
+            parent_ids=_list_followed(root, parents),
+        )
     # A job with only uncertain periods gets a backfill too, which ends at once and reports them.
     _, *descendants = selected.values()
     return [selection for selection in descendants if selection.wanted or selection.uncertain]
-
-
-def _select_unless_withheld(
-    job: Job, scheduled: Sequence[Millis], found: Sequence[Period], accepted_until: Millis | None
-) -> Selection:
-    """Select periods, but only count the uncertain ones that nobody has asked to repeat."""
-    wanted = [period for period in found if not period.is_withheld(accepted_until)]
-    return Selection(
-        job=job, scheduled=scheduled, wanted=wanted, uncertain=len(found) - len(wanted)
-    )
 
 
 def _list_followed(root: Selection, parents: Sequence[Selection]) -> tuple[str, ...]:

@@ -18,13 +18,13 @@ from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import BATCH, list_periods
 from tocsin.domain.periods.monitors import load_monitor_periods
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.state import Cause, Period, Status
 from tocsin.domain.schedule.nominal_times import paired_time
 from tocsin.domain.schedule.previous_time import newest_at_or_before
 
 MAX_ROWS = 50
 
-_MOST_URGENT_FIRST = (PeriodState.UNCERTAIN, PeriodState.OPEN, PeriodState.IN_PROGRESS)
+_MOST_URGENT_FIRST = (Status.CHECK, Status.NOT_DONE, Status.IN_PROGRESS)
 
 
 class Cell(NamedTuple):
@@ -150,7 +150,13 @@ def _pair_child(
     if schedule is not None:
         keys = [key if key and key.is_regular else None for key in keys]
     if own.is_on_demand or (schedule is not None and own == replace(schedule, jitter=own.jitter)):
-        return _fill(keys, reader.load_periods(child, set(filter(None, keys))))
+        found = reader.load_periods(child, set(filter(None, keys)))
+        # Before format 5, a child's run inherited only the time of its parent's trigger.
+        old = {key: PeriodKey(key.time) for key in found if key.trigger_id and not found[key].runs}
+        by_time = reader.load_periods(child, set(old.values()))
+        return _fill(
+            keys, found | {key: by_time[at] for key, at in old.items() if by_time[at].runs}
+        )
     times = sorted({key.time for key in keys if key})
     if schedule is None or not times:
         return [None] * len(keys)
@@ -175,7 +181,7 @@ def _pair_child(
 
 def _urgency(period: Period) -> tuple[int, Millis]:
     states = _MOST_URGENT_FIRST
-    return states.index(period.state) if period.state in states else len(states), -period.key.time
+    return states.index(period.status) if period.status in states else len(states), -period.key.time
 
 
 def _fill(keys: Sequence[PeriodKey | None], periods: Mapping[PeriodKey, Period]) -> _Cells:

@@ -1,6 +1,7 @@
 """Finding a job's periods: those of its schedule, and those that only its executions show."""
 
 from collections.abc import Collection, Iterator
+from contextlib import suppress
 from typing import NamedTuple
 
 from tocsin.domain.instant import SECOND, Millis
@@ -87,9 +88,11 @@ def _read_batches(
         keys, reached = reader.find_keys(job, first, last, limit=size, unsettled=unsettled)
         if not unsettled:
             since = max(reached, job.created_at + 1)
-            times = list_newest_times(job.spec.schedule, since, min(last, reader.now), size)
-            reached = times[0] if len(times) == size else reached
-            keys.update(map(PeriodKey, times))
+            scheduled = [*list_scheduled_keys(reader, job, since, min(last, reader.now), size)][
+                -size:
+            ]
+            reached = scheduled[0].time if len(scheduled) == size else reached
+            keys.update(scheduled)
         wanted = sorted((key for key in keys if key.time >= reached and key < before), reverse=True)
         before = PeriodKey(reached)
         yield list(reader.load_periods(job, wanted).values()), before if reached > first else None
@@ -109,3 +112,13 @@ def list_newest_times(schedule: Schedule, first: Millis, last: Millis, limit: in
             break
         span *= 4
     return list(schedule.between(start, last + 1)[-limit:])
+
+
+def list_scheduled_keys(
+    reader: PeriodReader, job: Job, first: Millis, last: Millis, limit: int
+) -> Iterator[PeriodKey]:
+    """Yield the periods in ``[first, last]``: the newest ``limit`` of each schedule in that time."""
+    for until, schedule in (*reader.list_past_schedules(job), (last, job.spec.schedule)):
+        with suppress(ValueError):  # An unknown time zone must not fail the transaction.
+            yield from map(PeriodKey, list_newest_times(schedule, first, min(last, until), limit))
+        first = max(first, until + 1)

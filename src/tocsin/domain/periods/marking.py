@@ -13,6 +13,7 @@ from tocsin.domain.periods.listing import find_unsettled
 from tocsin.domain.periods.marks import Mark, MarkKind
 from tocsin.domain.periods.parents import Standing, check_period
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.starts import was_scheduled
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
 from tocsin.domain.periods.tracking import MAX_ENTRIES, Entry
 from tocsin.domain.periods.windows import load_periods_between
@@ -59,7 +60,8 @@ def require_period(reader: PeriodReader, job: Job, period: Period) -> None:
     key, name = period.key, _name(job, period.key.time)
     if period.runs or period.mark or key in reader.list_entries(job):
         return
-    if not (key.is_regular and job.spec.schedule.fires_at(key.time)):
+    was_due = was_scheduled(job, reader.list_past_schedules(job), key.time)
+    if not (key.is_regular and (was_due or job.spec.schedule.fires_at(key.time))):
         message = f"{name} does not exist; 'tocsin jobs periods {job.name}' lists the periods"
         raise InvalidInput.of("periods", message, "not_found")
     if key.time > reader.now and key.time != reader.first_unplanned(job):

@@ -1,6 +1,9 @@
 """The state of a monitor's periods, which its reports and its standbys decide."""
 
+from collections import defaultdict
 from collections.abc import Sequence
+
+from msgspec.structs import replace
 
 from tocsin.domain.dependencies.pairing import (
     LinkedParent,
@@ -16,9 +19,10 @@ from tocsin.domain.monitors.deadlines import miss_deadline
 from tocsin.domain.monitors.due_times import run_deadline
 from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.marks import Mark, MarkKind
+from tocsin.domain.periods.marks import Mark, MarkKind, Pause
 from tocsin.domain.periods.reader import MonitorRecord, PeriodReader
 from tocsin.domain.periods.state import Cause, Period, PeriodState, apply_mark
+from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.zones import format_local_time
 from tocsin.domain.sources.deadlines import hold_deadline
 
@@ -40,15 +44,33 @@ def load_monitor_periods(
     reader: PeriodReader, parent: LinkedParent, times: Sequence[Millis]
 ) -> dict[Millis, Period]:
     """Return the periods of a monitor with fixed times."""
-    if not times:
+    if not times or not isinstance(monitor := parent.subject, Monitor):
         return {}
-    record = reader.load_monitor_record(parent, min(times), max(times))
-    marks, periods = reader.load_marks(parent.id, min(times), max(times)), {}
+    marks = reader.load_marks(parent.id, min(times), max(times))
+    pauses = reader.list_pauses(parent.id, min(times), reader.now + 1)
+    past, periods = reader.list_past_schedules(monitor), {}
+    by_schedule: dict[Schedule | None, list[Millis]] = defaultdict(list)
+    invented = set()
     for time in times:
-        period = _with_standbys(reader, parent, _derive(reader, parent, time, record))
-        mark = None if period.state is PeriodState.DONE else marks.get(period.key)
-        periods[time] = apply_mark(period, mark) if mark else period
-    return periods
+        then = next((old.schedule for old in past if time <= old.until), None)
+        if then is not None and not then.fires_at(time):
+            invented.add(time)
+        by_schedule[monitor.spec.schedule if then is None or time in invented else then].append(
+            time
+        )
+    for schedule, own in by_schedule.items():
+        as_then = replace(
+            parent, subject=replace(monitor, spec=replace(monitor.spec, schedule=schedule))
+        )
+        record = reader.load_monitor_record(as_then, min(own), max(own))
+        for time in own:
+            period = _derive(reader, as_then, time, record, pauses)
+            if time in invented and period.reason is Cause.MISSED:
+                period = replace(period, state=PeriodState.UNKNOWN, reason=Cause.SCHEDULE_CHANGED)
+            period = _with_standbys(reader, as_then, period)
+            mark = None if period.state is PeriodState.DONE else marks.get(period.key)
+            periods[time] = apply_mark(period, mark) if mark else period
+    return {time: periods[time] for time in times}
 
 
 def require_markable(
@@ -58,10 +80,11 @@ def require_markable(
     if parent.subject is None or (schedule := period_schedule(parent.subject)) is None:
         raise InvalidInput.of("periods", "exist only for a monitor with fixed times, such as cron")
     periods = load_monitor_periods(reader, parent, [key.time for key in keys])
+    schedules = [schedule, *(old.schedule for old in reader.list_past_schedules(parent.subject))]
     for key in keys:
         name, period = format_local_time(key.time, schedule.timezone), periods[key.time]
         is_reached = key.time <= (schedule.next_after(reader.now) or reader.now)
-        if not (key.is_regular and is_reached and schedule.fires_at(key.time)):
+        if not (key.is_regular and is_reached and any(own.fires_at(key.time) for own in schedules)):
             raise InvalidInput.of("periods", f"{name} is neither a past period nor the next one")
         if period.reason is Cause.RUNNING:
             message = f"the period {name} has a run in progress; wait for its end, or cancel it"
@@ -72,7 +95,11 @@ def require_markable(
 
 
 def _derive(
-    reader: PeriodReader, parent: LinkedParent, time: Millis, record: MonitorRecord
+    reader: PeriodReader,
+    parent: LinkedParent,
+    time: Millis,
+    record: MonitorRecord,
+    pauses: Sequence[Pause],
 ) -> Period:
     monitor, state = parent.subject, parent.state
     assert isinstance(monitor, Monitor)  # noqa: S101  # it has fixed times
@@ -93,10 +120,13 @@ def _derive(
     ]
     if deadlines and (max(deadlines) > reader.now or not reader.deadlines_apply()):
         return period(PeriodState.IN_PROGRESS, Cause.RUNNING, max(deadlines))
-    if state.health is Health.PAUSED and state.since <= miss_deadline(spec, time, ()):
-        return period(PeriodState.DROPPED, Reason.PAUSED)
     if time in record.results:
         return period(PeriodState.OPEN, Cause.FAILED)
+    if state.health is Health.PAUSED:  # A pause from before format 6 has no record.
+        pauses = [*pauses, Pause(state.since, None, by_rule=False)]
+    missed_at = miss_deadline(spec, time, ())
+    if any(pause.began_at <= missed_at and time <= (pause.ended_at or time) for pause in pauses):
+        return period(PeriodState.DROPPED, Reason.PAUSED)
     if time < monitor.created_at:
         return period(PeriodState.DROPPED, Cause.BEFORE_CREATION)
     if time < record.complete_since:

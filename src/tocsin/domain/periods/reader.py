@@ -12,7 +12,7 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.marks import Mark
+from tocsin.domain.periods.marks import Mark, Pause
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.periods.state import Period
 from tocsin.domain.sources.model import Source
@@ -70,6 +70,9 @@ class PeriodReader(Protocol):
     def load_marks(self, subject_id: str, first: Millis, last: Millis) -> Mapping[PeriodKey, Mark]:
         """Return the marks of a job's or monitor's periods in ``[first, last]``."""
 
+    def list_pauses(self, subject_id: str, first: Millis, last: Millis) -> Sequence[Pause]:
+        """Return the pauses of a job or monitor that reach into ``[first, last]``."""
+
     def list_entries(self, job: Job) -> Sequence[PeriodKey]:
         """Return a job's periods that are on the list of undone work, oldest first."""
 
@@ -82,7 +85,7 @@ class PeriodReader(Protocol):
     def first_unplanned(self, job: Job) -> Millis | None:
         """Return the fire time of a job's timer."""
 
-    def list_past_schedules(self, job: Job) -> Sequence[PastSchedule]:
+    def list_past_schedules(self, job: Job | Monitor) -> Sequence[PastSchedule]:
         """Return the latest schedules that edits of a job have replaced, oldest first."""
 
     def list_later_windows(self, job: Job, time: Millis) -> Sequence[Execution]:

@@ -4,10 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
-from msgspec.structs import replace
-
 from tocsin.domain.claims.misfire_and_overlap import fire_times_until, range_matches_schedule
-from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
+from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind
 from tocsin.domain.executions.run_context import (
     NO_CONTEXT,
     RunContext,
@@ -15,11 +13,11 @@ from tocsin.domain.executions.run_context import (
     with_nominal_time,
 )
 from tocsin.domain.executions.since_windows import find_window, window_includes
-from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Cause, Period, PeriodState
+from tocsin.domain.periods.reruns import Consent, find_objection
+from tocsin.domain.periods.state import Cause, Period
 
 _NOT_MISSED = frozenset(
     {
@@ -66,8 +64,8 @@ def find_repeats(
     return sorted(found, key=lambda repeat: (repeat.period.key, repeat.execution.job_id))
 
 
-def select_undone(repeats: Sequence[Repeat], accepted_until: Millis | None) -> list[Repeat]:
-    """Leave out the periods that have a covering run, or are in the window of a later repeat."""
+def select_undone(repeats: Sequence[Repeat], consent: Consent) -> list[Repeat]:
+    """Leave out the periods that must not run, or are in the window of a later repeat."""
     windows: dict[str, Repeat] = {}
     selected = []
     for repeat in reversed(repeats):
@@ -80,7 +78,7 @@ def select_undone(repeats: Sequence[Repeat], accepted_until: Millis | None) -> l
             # The retry of an open period begins after the uncertain ones.
             and (wider.period.uncertain_call is None) == (period.uncertain_call is None)
         )
-        if is_inside or find_covering_run(period, accepted_until) is not None:
+        if is_inside or find_objection(period, consent):
             continue
         selected.append(repeat)
         if find_window(run) is not None:
@@ -88,15 +86,13 @@ def select_undone(repeats: Sequence[Repeat], accepted_until: Millis | None) -> l
     return selected[::-1]
 
 
-def find_covering_run(period: Period, accepted_until: Millis | None = None) -> Execution | None:
-    """Return the run that has done a period, is doing it, may have done it, or was marked.
-
-    Only naming the period runs it again. For ``accepted_until``, see ``Period.is_withheld``.
-    """
-    if period.is_marked:
-        return next(iter(period.runs), None)
-    is_covered = period.state in {PeriodState.DONE, PeriodState.IN_PROGRESS}
-    return period.decided_by if is_covered or period.is_withheld(accepted_until) else None
+def find_covering_run(period: Period, consent: Consent) -> Execution | None:
+    """Return the run that stands in place of a retry, if its period must not run."""
+    return (
+        (period.decided_by or next(iter(period.runs), None))
+        if find_objection(period, consent)
+        else None
+    )
 
 
 def find_duplicate_run(before: Execution, period: Period) -> Execution | None:
@@ -132,18 +128,6 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         # The period stays the usual one, even if a default has been edited since.
         for_children=context.for_children or (key.is_regular and bool(context.params)),
     )
-
-
-def with_period_key(run: Execution, period: Period) -> Execution:
-    """Give a new run of a period the key of the runs before it, unless it repeats done work."""
-    key, own = period.key, (before for before in period.runs if not before.skipped_count)
-    first = execution_id(run.job_id, key.time, key.trigger_id + key.variant)
-    kept = (
-        None
-        if period.state is PeriodState.DONE
-        else next((before.period_key for before in own), first)
-    )
-    return replace(run, context=update_context(run.context, period_key=kept))
 
 
 def is_range_lost(execution: Execution, job: Job) -> bool:

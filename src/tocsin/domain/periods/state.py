@@ -176,16 +176,6 @@ class Period(Value, frozen=True, kw_only=True):
         """The newest run with an unknown outcome, if the period is uncertain."""
         return self.decided_by if self.state is PeriodState.UNCERTAIN else None
 
-    def is_withheld(self, accepted_until: Millis | None) -> bool:
-        """Whether it is uncertain, and no user has asked to repeat its call.
-
-        ``accepted_until`` is the time of such a request, which does not apply to later calls.
-        """
-        call = self.uncertain_call
-        return call is not None and (
-            accepted_until is None or (call.finished_at or 0) > accepted_until
-        )
-
     @property
     def needs(self) -> tuple[Need, ...]:
         """What its latest run that was paired with parents needed from them."""

@@ -1,7 +1,6 @@
 """The list of undone work: which jobs it tracks, and which periods a run or a pause puts on it."""
 
-from collections.abc import Iterator, Sequence
-from contextlib import suppress
+from collections.abc import Sequence
 from typing import NamedTuple
 
 from tocsin.domain.calls.placeholders import DATE_NAMES
@@ -11,7 +10,7 @@ from tocsin.domain.executions.since_windows import find_time_before, find_window
 from tocsin.domain.instant import DAY, HOUR, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, JobStatus, MisfirePolicy, Track
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.listing import list_newest_times
+from tocsin.domain.periods.listing import list_scheduled_keys
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.starts import find_schedule_at
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
@@ -107,7 +106,9 @@ def find_changed_keys(reader: PeriodReader, job: Job, runs: Sequence[Execution])
     keys = set(reader.find_periods_of(job, runs).values())
     for run in runs:
         if run.skipped_until:
-            keys.update(list_scheduled_keys(reader, job, run.fire_time, run.skipped_until))
+            keys.update(
+                list_scheduled_keys(reader, job, run.fire_time, run.skipped_until, MAX_ENTRIES)
+            )
         elif window := find_window(run):
             since, end = window
             keys.update(key for key in reader.list_entries(job) if since < key.time <= end)
@@ -115,18 +116,6 @@ def find_changed_keys(reader: PeriodReader, job: Job, runs: Sequence[Execution])
                 inside = load_periods_between(reader, job, since, end)
                 keys.update(period.key for period in inside if period.runs or period.uncertain_call)
     return keys
-
-
-def list_scheduled_keys(
-    reader: PeriodReader, job: Job, first: Millis, last: Millis
-) -> Iterator[PeriodKey]:
-    """Yield the newest periods in ``[first, last]``, by the schedules of their time."""
-    for until, schedule in (*reader.list_past_schedules(job), (last, job.spec.schedule)):
-        with suppress(ValueError):  # An unknown time zone must not fail the transaction.
-            yield from map(
-                PeriodKey, list_newest_times(schedule, first, min(last, until), MAX_ENTRIES)
-            )
-        first = max(first, until + 1)
 
 
 def find_latest_period(reader: PeriodReader, job: Job) -> Period | None:

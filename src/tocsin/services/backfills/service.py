@@ -27,6 +27,7 @@ from tocsin.domain.jobs.lifecycle import reject_retired
 from tocsin.domain.jobs.model import Job, JobStatus, Json
 from tocsin.domain.periods.identity import params_variant
 from tocsin.domain.periods.reader import PeriodReader
+from tocsin.domain.periods.reruns import Consent
 from tocsin.domain.periods.series import pack_times
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.backfills.schemas import BackfillIn, RepairIn, read_range
@@ -349,24 +350,18 @@ class BackfillService(AuditedService[_Store]):
             params_variant(job.spec, _read_params(job, fields)),
             bool(fields.get("all")),
         )
-        accepted_until = now if repeat or fields.get("repeat_uncertain") else None
+        uncertain = repeat or bool(fields.get("repeat_uncertain"))
+        consent = Consent(now, settled=repeat, uncertain=uncertain, unknown=repeat)
 
         def select(reader: PeriodReader) -> list[Selection]:
-            own = select_periods(
-                reader,
-                job,
-                scheduled,
-                variant=variant,
-                repeat=repeat,
-                accepted_until=accepted_until,
-            )
+            own = select_periods(reader, job, scheduled, variant=variant, consent=consent)
             if not fields.get("downstream"):
                 return [own]
             downstream = select_downstream(
                 reader,
                 own,
                 repeat=repeat or bool(variant),
-                accepted_until=accepted_until,
+                consent=consent,
                 can_see=self._scope.can_see,
             )
             return [own, *downstream]

@@ -121,9 +121,9 @@ class RetryService(ScopedService):
         covering = list(filter(None, duplicates))
         wanted = [repeat for repeat, run in zip(periods, duplicates, strict=True) if run is None]
         if wanted and (len(periods) == 1 or not is_runnable(job)):
-            return await executions.retry_period(wanted[0], named=True, keyed=keyed), None
+            return await executions.retry_period(wanted[0], keyed=keyed), None
         result, added = await self._scheduler.with_scope(self._scope).schedule(
-            RetrySelection(periods=wanted, jobs={job.id: job}, named=True),
+            RetrySelection(periods=wanted, jobs={job.id: job}),
             interval=DEFAULT_INTERVAL,
             keyed=keyed,
         )

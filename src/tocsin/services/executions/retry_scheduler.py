@@ -11,6 +11,7 @@ from tocsin.domain.executions.model import Execution, State, TriggerKind
 from tocsin.domain.instant import MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Overlap
 from tocsin.domain.periods.repeats import Repeat, is_range_lost, select_undone
+from tocsin.domain.periods.reruns import Consent, Objection, find_objection
 from tocsin.domain.periods.state import has_unknown_outcome
 from tocsin.services.common.idempotency import IdempotencyKey
 from tocsin.services.common.scope import ScopedService
@@ -54,10 +55,8 @@ class RetrySelection:
 
     periods: Sequence[Repeat]
     jobs: Mapping[str, Job]
-    named: bool = False
-    """Whether the user has named their execution, so that they ignore parents."""
-    accepted_until: Millis | None = None
-    """The time of the request, if it asks to repeat uncertain periods."""
+    consent: Consent | None = None
+    """``None`` if the user has named their execution, so that they ignore parents and marks."""
     uncertain: int = 0
     """How many it leaves out because they are uncertain."""
     more: bool = False
@@ -89,17 +88,19 @@ class RetryScheduler(ScopedService):
         Uncertain ones are only counted, unless ``repeat_uncertain`` is set.
         """
         periods = await self._executions.find_repeats(finished, jobs)
-        accepted_until = self._now() if repeat_uncertain else None
+        consent = Consent(self._now(), uncertain=repeat_uncertain)
         lost = [one for one in finished if is_range_lost(one, jobs[one.job_id])]
         if latest_only:
             latest = {one.execution.job_id: one for one in periods}
             periods, lost = [one for one in periods if one is latest[one.execution.job_id]], []
-        uncertain = sum(repeat.period.is_withheld(accepted_until) for repeat in periods)
-        periods = select_undone(periods, accepted_until)
+        uncertain = sum(
+            find_objection(repeat.period, consent) is Objection.UNCERTAIN for repeat in periods
+        )
+        periods = select_undone(periods, consent)
         return RetrySelection(
             periods=periods[:MAX_RETRIED],
             jobs=jobs,
-            accepted_until=accepted_until,
+            consent=consent,
             uncertain=uncertain,
             more=more or len(periods) > MAX_RETRIED,
             unknown=sum(one.skipped_count or 0 for one in lost),
@@ -208,8 +209,7 @@ class RetryScheduler(ScopedService):
             try:
                 one = await executions.retry_period(
                     period,
-                    named=selection.named,
-                    accepted_until=selection.accepted_until,
+                    consent=selection.consent,
                     keyed=keyed,
                     slot=slot,
                 )

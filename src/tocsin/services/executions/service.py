@@ -37,6 +37,7 @@ from tocsin.domain.periods.repeats import (
     find_duplicate_run,
     find_repeats,
 )
+from tocsin.domain.periods.reruns import Consent, build_rerun
 from tocsin.domain.periods.warnings import warn_of_trigger
 from tocsin.domain.targets.base import Target
 from tocsin.domain.targets.description import AttemptDescription
@@ -284,42 +285,43 @@ class ExecutionService(AuditedService[_Store]):
         self,
         repeat: Repeat,
         *,
-        named: bool,
-        accepted_until: Millis | None = None,
+        consent: Consent | None = None,
         keyed: IdempotencyKey | None = None,
         slot: RetryTiming | None = None,
     ) -> RequestedExecution:
         """Run a period again with the same input, now or in a ``slot``.
 
-        The run waits for the job's parents, unless the user has ``named`` its execution. If another
-        run makes it needless, that one is returned as replayed; for ``accepted_until``, see
-        ``Period.is_withheld``. Raises the errors of ``prepare_retry``, and ``Conflict`` if the job
-        is cancelled.
+        Without ``consent``, the user has named its execution, and the run waits for no parent.
+        If another run makes it needless, that one is returned as replayed. Raises the errors of
+        ``prepare_retry``, and ``Conflict`` if the job is cancelled.
         """
         before, job = await self.prepare_retry(repeat.execution.id)
         period = repeat.period
         now = self._now()
         slot = slot or RetryTiming(fire_time=now, due=now)
-        execution = replace(
-            manual_execution(job, TriggerKind.RETRY, self._new_id(), slot.fire_time, before.input),
-            due=slot.due,
-            available_at=slot.due,
-            retry_of=before.id,
-            original_fire_time=period.key.time,
-            context=retry_context(Repeat(before, period), job),
+        context = retry_context(Repeat(before, period), job)
+        execution = build_rerun(
+            job,
+            period,
+            before,
+            trigger=TriggerKind.RETRY,
+            context=context,
+            salt=self._new_id(),
+            now=slot.fire_time,
         )
+        execution = replace(execution, due=slot.due, available_at=slot.due)
         is_uncertain = period.uncertain_call is not None and before.state is not State.SUCCEEDED
-        if not before.is_custom and (is_uncertain or not named):
+        if not before.is_custom and (is_uncertain or consent is not None):
             # A part of its window may have been done since.
             execution = replace(execution, context=update_context(execution.context, since=None))
-        if named:
+        if consent is None:
             check = NamedPeriod(
                 key=period.key,
                 find_duplicate=partial(find_duplicate_run, before),
                 supersedes=True,
             )
         else:
-            find_duplicate = partial(find_covering_run, accepted_until=accepted_until)
+            find_duplicate = partial(find_covering_run, consent=consent)
             check = NamedPeriod(key=period.key, find_duplicate=find_duplicate)
             if needs_parents(job, period):
                 execution = await_parents(execution, now, period.needs)

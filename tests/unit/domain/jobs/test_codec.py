@@ -32,7 +32,7 @@ from tocsin.domain.jobs.codec import (
     spec_text,
     spec_to_json,
 )
-from tocsin.domain.jobs.model import JobSpec, Misfire, MisfirePolicy
+from tocsin.domain.jobs.model import JobSpec, Misfire, MisfirePolicy, Track
 from tocsin.domain.jobs.parameters import Parameter
 from tocsin.domain.targets.http import BodyKind, HttpTarget
 from tocsin.domain.targets.log import LogTarget
@@ -133,6 +133,7 @@ def test_every_field_of_a_definition_is_written() -> None:
         params={"id": Parameter(default="", pattern=".*", description="Who", path="data.id")},
         retention=2,
         success_retention=1,
+        track=Track.EVERY,
         managed_by="db-1",
         owner="Ana",
         links=(Link(title="Runbook", url="https://example.com"),),

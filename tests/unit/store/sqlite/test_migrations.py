@@ -20,7 +20,6 @@ from tocsin.domain.formats import FORMAT
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store import migrations
 from tocsin.store.port import NewJob
-from tocsin.store.sql.common.tables import facts
 from tocsin.store.sqlite import SqliteStore, check_schema, migrate
 from tocsin.store.sqlite.engine import connect, transaction
 from tocsin.store.sqlite.statements import SqliteStatements
@@ -146,9 +145,8 @@ async def test_a_migration_keeps_the_stored_data(tmp_path: Path) -> None:
     with transaction(conn, "BEGIN IMMEDIATE"):
         stored = replace(done, status=JobStatus.COMPLETED, version=2)
         new = [new_job(running), new_job(once), NewJob(job=stored, timer=None)]
-        facts.create(conn)  # Today's code looks for an unfinished batch.
-        Within(conn, SqliteStatements()).create_jobs(new, limits=NO_LIMITS)
-        facts.drop(conn)
+        with with_claim_schema(conn):  # Today's code looks for an unfinished batch.
+            Within(conn, SqliteStatements()).create_jobs(new, limits=NO_LIMITS)
         Within(conn, SqliteStatements()).register(node())
         with with_claim_schema(conn):
             Within(conn, SqliteStatements()).claim(claim_request(NOW), plan_fires)

@@ -9,7 +9,7 @@ from sqlalchemy import bindparam, delete, update
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.instant import Millis
-from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.monitors.model import Health, Monitor
 from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.store.port.monitors import (
     MonitorEditor,
@@ -43,7 +43,8 @@ from tocsin.store.sql.monitors.tables import (
     monitors,
     watches,
 )
-from tocsin.store.sql.periods.marks import delete_marks_and_pauses
+from tocsin.store.sql.periods.marks import begin_pause, delete_marks_and_pauses, end_pause
+from tocsin.store.sql.periods.past_schedules import add_past_schedule, delete_past_schedules
 from tocsin.store.sql.reliability.uptime import archive_monitor
 
 # Prebuilt: building these statements takes longer than running them.
@@ -62,6 +63,8 @@ def edit_locked_monitor(tx: Transaction, row: Any, change: MonitorEditor) -> Mon
     if changed.monitor != before.monitor:
         require_current_calendar(tx.conn, row.namespace, changed.monitor.spec.schedule, row.spec)
         write_monitor(tx.conn, changed.monitor, before=before.monitor)
+        old, now = before.monitor.spec.schedule, changed.monitor.updated_at
+        add_past_schedule(tx.conn, changed.monitor, old, now)
     if not request_subject_review(tx, row.id) and changed.step.state.alerting:
         # Another rule may apply now, or the deadline after a manual close may have moved.
         request_full_sweep(tx, changed.monitor.updated_at)
@@ -81,6 +84,7 @@ def delete_locked_monitor(tx: Transaction, row: Any, now: Millis) -> None:
     conn.execute(delete(monitors).where(monitors.c.id == monitor_id))
     conn.execute(delete(monitor_tags).where(monitor_tags.c.monitor_id == monitor_id))
     delete_monitor_history(conn, monitor_id)
+    delete_past_schedules(conn, [monitor_id])
     delete_marks_and_pauses(conn, [monitor_id])
     if find_alerting_subjects(conn, [monitor_id]):
         deleted = Signal(kind=SubjectKind.MONITOR, id=monitor_id, sign=SignalKind.DELETED, at=now)
@@ -106,6 +110,11 @@ def record_transitions(
 ) -> None:
     """Store monitors' health transitions, and queue the resulting alerts."""
     add_transitions(tx.conn, [(of.id, one) for of, _, step in steps for one in step.transitions])
+    for monitor, before, step in steps:
+        if before.health is not step.state.health and step.state.health is Health.PAUSED:
+            begin_pause(tx.conn, monitor.id, step.state.since, by_rule=False)
+        elif before.health is not step.state.health and before.health is Health.PAUSED:
+            end_pause(tx.conn, monitor.id, step.state.since)
     add_signals(tx, [one for _, _, step in steps for one in step.signals], now=now)
 
 

@@ -18,7 +18,7 @@ from tocsin.domain.executions.model import Execution, Reason, TriggerKind, close
 from tocsin.domain.instant import MINUTE, Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.repeats import with_period_key
+from tocsin.domain.periods.reruns import with_period_key
 from tocsin.domain.periods.state import Cause
 from tocsin.store.port import (
     AdmissionCheck,

@@ -1,4 +1,4 @@
-"""The earlier schedules of jobs: see ``domain.periods.starts``."""
+"""The earlier schedules of jobs and monitors: see ``domain.periods.starts``."""
 
 from collections.abc import Collection
 from contextlib import suppress
@@ -8,6 +8,7 @@ from sqlalchemy import Connection, bindparam, delete, select
 from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job
+from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.schedule import Schedule, schedule_from_json
 from tocsin.store.sql.common.metadata_keys import get_metadata, has_prefix, swap_metadata
@@ -32,9 +33,11 @@ _TRIM = delete(past_schedules).where(
 )
 
 
-def add_past_schedule(conn: Connection, job: Job, old: Schedule, now: Millis) -> None:
+def add_past_schedule(
+    conn: Connection, job: Job | Monitor, old: Schedule | None, now: Millis
+) -> None:
     """Record the repeating schedule that an edit replaces. The caller has locked the job."""
-    if old == job.spec.schedule or old.is_once:
+    if old is None or old == job.spec.schedule or old.is_once:
         return
     if load_format(conn) < FORMAT:
         lines = get_metadata(conn, _LEGACY + job.id, lock=True) or ""

@@ -17,12 +17,13 @@ from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.monitors.state import Outage
 from tocsin.domain.periods.identity import PeriodKey, group_by_period, period_key
-from tocsin.domain.periods.marks import Mark
+from tocsin.domain.periods.marks import Mark, Pause
 from tocsin.domain.periods.reader import KeyPage, MonitorRecord, PeriodReader
 from tocsin.domain.periods.starts import PastSchedule
 from tocsin.domain.periods.state import Period, PeriodState
 from tocsin.domain.periods.windows import add_uncertain_times
 from tocsin.domain.resources.references import CAN_RUN
+from tocsin.domain.schedule import Schedule
 from tocsin.domain.sources.model import Source
 from tocsin.store.sql.backfills.tables import RUNNING, backfills
 from tocsin.store.sql.common.codecs import StructCodec
@@ -54,7 +55,7 @@ from tocsin.store.sql.hooks.tables import job_hooks
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
 from tocsin.store.sql.periods.entries import list_entry_keys
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
-from tocsin.store.sql.periods.marks import load_marks
+from tocsin.store.sql.periods.marks import load_marks, load_pauses
 from tocsin.store.sql.periods.past_schedules import load_past_schedules
 from tocsin.store.sql.sources.rows import SourceLookup
 
@@ -93,7 +94,7 @@ class SqlPeriodReader(PeriodReader):
         self._results: dict[tuple[str, Need], bool] = {}
         self._entries: dict[str, Sequence[PeriodKey]] = {}
         self._hooks: dict[str, bool] = {}
-        self._monitors: dict[str, MonitorResults] = {}
+        self._monitors: dict[tuple[str, Schedule | None], MonitorResults] = {}
 
     @override
     def load_periods(
@@ -165,6 +166,10 @@ class SqlPeriodReader(PeriodReader):
         return load_marks(self._conn, subject_id, first, last)
 
     @override
+    def list_pauses(self, subject_id: str, first: Millis, last: Millis) -> Sequence[Pause]:
+        return load_pauses(self._conn, subject_id, first, last)
+
+    @override
     def list_entries(self, job: Job) -> Sequence[PeriodKey]:
         if job.id not in self._entries:
             self._entries[job.id] = list_entry_keys(self._conn, job.id)
@@ -193,7 +198,7 @@ class SqlPeriodReader(PeriodReader):
         return load_first_unplanned(self._conn, job.id)
 
     @override
-    def list_past_schedules(self, job: Job) -> Sequence[PastSchedule]:
+    def list_past_schedules(self, job: Job | Monitor) -> Sequence[PastSchedule]:
         if job.id not in self._schedules:
             self._schedules[job.id] = load_past_schedules(self._conn, job.id)
         return self._schedules[job.id]
@@ -273,7 +278,8 @@ class SqlPeriodReader(PeriodReader):
     def load_monitor_record(
         self, parent: LinkedParent, first: Millis, last: Millis
     ) -> MonitorRecord:
-        results = self._monitors.setdefault(parent.id, MonitorResults(self._conn, parent))
+        key = parent.id, None if parent.subject is None else parent.subject.spec.schedule
+        results = self._monitors.setdefault(key, MonitorResults(self._conn, parent))
         return results.load(first, last, self.now)
 
     @override

@@ -17,7 +17,7 @@ from tocsin.domain.executions.model import Execution, Reason, State, close_execu
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.repeats import find_covering_run
+from tocsin.domain.periods.reruns import Consent, find_objection
 from tocsin.store.port.operations import Operation
 from tocsin.store.port.write_cost import BYTES_PER_READ, divide_by_cost
 from tocsin.store.sql.access.audit import write_audit
@@ -149,13 +149,18 @@ class _Starter:
         return [wanted[run.job_id] for run in new]
 
     def _omit_covered(self, jobs: Sequence[Job], key: PeriodKey) -> Sequence[Job]:
-        """Omit the jobs that a user has run for that time already."""
+        """Omit the jobs that a user has run or marked for that time already."""
         if key.trigger_id:
             return jobs
         reader = SqlPeriodReader(self._tx.conn, self._tx.cache, self._work.now, unstarted=False)
         reader.preload_periods((job.id, key) for job in jobs)
         periods = ((job, reader.load_periods(job, [key])[key]) for job in jobs)
-        return [job for job, own in periods if not (own.is_marked or find_covering_run(own))]
+        consent = Consent(self._work.now, unknown=True)
+        return [
+            job
+            for job, own in periods
+            if not ((own.mark or own.decided_by) and find_objection(own, consent))
+        ]
 
 
 def _measure(row: Any) -> int:

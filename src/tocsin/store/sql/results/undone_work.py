@@ -18,6 +18,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods import tracking
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.periods.listing import list_scheduled_keys
 from tocsin.domain.periods.marks import Pause
 from tocsin.domain.periods.parents import check_period
 from tocsin.domain.periods.reader import PeriodReader
@@ -137,7 +138,7 @@ def note_lost_times(tx: Transaction, job: Job, pauses: Sequence[Pause], now: Mil
         if pause.by_rule and tracking.may_have_entries(reader, job):
             listed = (key.time for key in reader.list_entries(job) if key.is_regular)
             first = max(pause.began_at, now - tracking.ENTRY_RETENTION, *listed) + 1
-            if keys := set(tracking.list_scheduled_keys(reader, job, first, now)):
+            if keys := set(list_scheduled_keys(reader, job, first, now, tracking.MAX_ENTRIES)):
                 tx.periods.note(job.id, keys, now)
 
 

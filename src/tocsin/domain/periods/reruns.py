@@ -1,0 +1,95 @@
+"""The planning that retries, backfills and repairs share: which periods run again, and as what."""
+
+from enum import Enum, auto
+from typing import NamedTuple
+
+from msgspec.structs import replace
+
+from tocsin.domain.executions.model import Execution, State, TriggerKind, execution_id
+from tocsin.domain.executions.run_context import RunContext, update_context
+from tocsin.domain.instant import Millis
+from tocsin.domain.jobs.model import Job
+from tocsin.domain.periods.state import Period, PeriodState
+
+
+class Consent(NamedTuple):
+    """What a request runs besides periods that are not done, as they were at its time."""
+
+    at: Millis
+    settled: bool = False
+    """Periods that are done or skipped."""
+    uncertain: bool = False
+    unknown: bool = False
+    in_doubt: bool = True
+    """See ``Period.is_in_doubt``. Only a repair leaves these out."""
+
+
+class Objection(Enum):
+    """Why a request does not run a period."""
+
+    IN_PROGRESS = auto()
+    SETTLED = auto()
+    UNCERTAIN = auto()
+    UNKNOWN = auto()
+    IN_DOUBT = auto()
+
+
+def find_objection(period: Period, consent: Consent) -> Objection | None:
+    """Return why a period must not run, or ``None`` if it may."""
+    run, mark = period.decided_by, period.mark
+    is_newer = (mark.at if mark else (run and run.finished_at) or 0) > consent.at
+    match period.state:
+        case PeriodState.IN_PROGRESS:
+            return Objection.IN_PROGRESS
+        case PeriodState.DONE | PeriodState.WAIVED if not consent.settled or (mark and is_newer):
+            return Objection.SETTLED
+        case PeriodState.UNCERTAIN if is_newer or not consent.uncertain:
+            return Objection.UNCERTAIN
+        case PeriodState.UNKNOWN if not consent.unknown:
+            return Objection.UNKNOWN
+        case PeriodState.OPEN if period.is_in_doubt and (is_newer or not consent.in_doubt):
+            return Objection.IN_DOUBT
+    return None
+
+
+def build_rerun(
+    job: Job,
+    period: Period,
+    before: Execution | None,
+    *,
+    trigger: TriggerKind,
+    context: RunContext | None,
+    salt: str,
+    now: Millis,
+) -> Execution:
+    """Build a period's new run, which is due now and has the body of the run ``before`` it."""
+    return Execution(
+        id=execution_id(job.id, now, salt),
+        job_id=job.id,
+        job_name=job.name,
+        namespace=job.namespace,
+        job_version=job.version,
+        trigger=trigger,
+        fire_time=now,
+        due=now,
+        state=State.PENDING,
+        available_at=now,
+        lane=job.spec.lane,
+        exact=job.spec.claim_when_due,
+        retry_of=None if before is None else before.id,
+        original_fire_time=period.key.time,
+        input=None if before is None else before.input,
+        context=context,
+    )
+
+
+def with_period_key(run: Execution, period: Period) -> Execution:
+    """Give a new run of a period the key of the runs before it, unless it repeats done work."""
+    key, own = period.key, (before for before in period.runs if not before.skipped_count)
+    first = execution_id(run.job_id, key.time, key.trigger_id + key.variant)
+    kept = (
+        None
+        if period.state is PeriodState.DONE
+        else next((before.period_key for before in own), first)
+    )
+    return replace(run, context=update_context(run.context, period_key=kept))

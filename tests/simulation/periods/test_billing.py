@@ -1,0 +1,166 @@
+"""Random weeks of a billing chain, judged by a customer who counts successful calls per date.
+
+The operator acts by day, and accepts what the web UI preselects. The oracle knows no periods.
+"""
+
+import asyncio
+import random
+
+import pytest
+
+from tests.simulation.periods.site import Site, story
+from tests.simulation.periods.test_undone_work import DATED, NIGHTLY, ONCE, nights
+from tests.simulation.periods.world import World
+from tests.support.scale import scaled
+
+JOBS = ("load", "bill", "mail")
+DAYS = range(12, 18)
+
+
+class Operator(Site):
+    async def begin(self, seed):
+        self.seed, self.rng, self.log = seed, random.Random(seed), []
+        self.paused, self.excused, self.by_hand, self.wished = set(), set(), {}, set()
+        self.ids = {
+            "load": (await self.add_job("load", NIGHTLY, **DATED))["id"],
+            "bill": (await self.add_job("bill", after=["load"], **DATED, **ONCE))["id"],
+            "mail": (await self.add_job("mail", after=["bill"], **DATED))["id"],
+        }
+
+    def before_night(self, day):
+        self.broken = {job for job in JOBS if self.rng.random() < 0.3}
+        self.excused |= {(job, day) for job in self.paused}
+        self.log.append(f"night {day}, broken {sorted(self.broken)}")
+
+    async def work(self):
+        for _ in range(2):
+            action, job = self.rng.choice(ACTIONS), self.rng.choice(JOBS)
+            self.broken = self.broken if self.rng.random() < 0.3 else set()
+            self.log.append(f"{action[3:]} {job}")
+            await getattr(self, action)(job, self.ids[job])
+
+    async def do_repair(self, _job, ref):
+        await self.press_repair(ref)
+
+    async def do_plain_repair(self, _job, ref):
+        await self.repair(ref)
+
+    async def do_run(self, _job, ref):
+        summary = await self.require("GET", f"/jobs/{ref}/periods:summary")
+        if summary["lacks_parent"]:
+            await self.press_repair(ref)
+        elif summary["latest"] and summary["latest"]["status"] == "not_done":
+            await self.trigger(ref, summary["latest"]["fire_time"])
+
+    async def do_trigger(self, job, ref):
+        if job != "mail":  # A blocked run that may be repeated goes on waiting.
+            self.wished.add((await self.trigger(ref))["id"])
+
+    async def do_cancel(self, _job, ref):
+        for run in await self.items(f"/jobs/{ref}/executions?state=pending"):
+            await self.act(f"/executions/{run['id']}/cancel")
+
+    async def do_mark(self, job, ref):
+        if entries := await self.items(f"/undone?job={ref}"):
+            period = self.rng.choice(entries)["period"]
+            self.by_hand[job, int(period["fire_time"][8:10])] = self.world.now
+            await self.mark(ref, self.rng.choice(["done", "skipped"]), period["id"])
+
+    async def do_pause_or_resume(self, job, ref):
+        self.paused ^= {job}
+        await self.keep_the_past(
+            self.act(f"/jobs/{ref}/{'pause' if job in self.paused else 'resume'}")
+        )
+
+    async def do_edit(self, job, ref):
+        edits = [
+            {"name": f"{job}-{len(self.log)}"},
+            {"overlap": self.rng.choice(["skip", "queue"])},
+        ]
+        if job == "load":
+            edits = [*edits[:1], {"schedule": {"cron": f"0 {self.rng.choice('23')} * * *"}}]
+        await self.keep_the_past(self.edit(ref, **self.rng.choice(edits)))
+
+    async def keep_the_past(self, change):
+        before = await self.list_finished()
+        await change
+        assert before - await self.list_finished() == set(), (self.seed, self.log)
+
+    async def list_finished(self):
+        return {
+            (job, period["id"], period["status"], period["state"])
+            for job, ref in self.ids.items()
+            for period in await self.items(f"/jobs/{ref}/periods")
+            if period["status"] != "in_progress"
+        }
+
+    async def judge(self):
+        settled, repeated = set(), []
+        for call in (call for call in self.received if call.succeeded):
+            work = call.job, int(call.query["day"][-2:])
+            was_settled = work in settled or self.by_hand.get(work, call.started) < call.started
+            repeated += [work] if was_settled and call.execution not in self.wished else []
+            settled.add(work)
+        for job, ref in self.ids.items():
+            listed = [entry["period"] for entry in await self.items(f"/undone?job={ref}")]
+            waiting = await self.items(f"/jobs/{ref}/executions?state=pending")
+            settled |= {(job, int(item["fire_time"][8:10])) for item in (*listed, *waiting)}
+        lost = (
+            {(job, day) for job in JOBS for day in DAYS} - settled - self.excused - {*self.by_hand}
+        )
+        assert (repeated, lost) == ([], set()), (self.seed, self.log)
+
+
+ACTIONS = [name for name in vars(Operator) if name.startswith("do_")]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("first_seed", range(0, scaled(10), 10))
+def test_no_date_is_billed_twice_or_forgotten(first_seed):
+    async def weeks():
+        operators = [Operator(world) for _ in range(10)]
+        for seed, operator in enumerate(operators, first_seed):
+            await operator.begin(seed)
+        for day in DAYS:
+            for operator in operators:
+                operator.before_night(day)
+            if day != 14:  # Tocsin is down from then until the next morning.
+                times = ("09:00",) if day == 15 else ("02:00", "03:00", "09:00")
+                await operators[0].visit(*(f"01-{day}T{time}" for time in times))
+                await asyncio.gather(*(operator.work() for operator in operators))
+        for operator in operators:
+            await operator.judge()
+
+    world = World()
+    world.run(weeks)
+    assert not world.errors
+
+
+@pytest.mark.parametrize(
+    "edit",
+    [
+        {"schedule": {"cron": "0 1 * * *"}},
+        {"schedule": {"timezone": "Asia/Tokyo"}},
+        {"name": "new"},
+    ],
+)
+@story
+async def test_no_edit_or_pause_changes_a_monitors_finished_period(site, edit):
+    async def statuses():
+        periods = [f"2027-{night}:00Z" for night in nights(12, 13, 14, 15)]
+        shown = await site.post(f"{path}/marks:preview", {"status": "done", "periods": periods})
+        return [period["status"] for period in shown["periods"]]
+
+    monitor = await site.post(
+        "/monitors", {"name": "feed", "schedule": {"cron": NIGHTLY}, "grace": "5m"}
+    )
+    path = f"/monitors/{monitor['id']}"
+    for day, status in ((12, "succeeded"), (13, "failed")):
+        await site.visit(*nights(day))
+        await site.post(f"{path}/reports", {"status": status})
+    await site.go("01-14T09:00")
+    await site.post(f"{path}/pause")
+    await site.go("01-15T09:00")
+    for method, action, body in (("GET", "", None), ("POST", "/resume", None), ("PATCH", "", edit)):
+        await site.require(method, path + action, body)
+        assert await statuses() == ["done", "not_done", "not_done", "skipped"]
