@@ -3,6 +3,7 @@
 import gzip
 import json
 import re
+import threading
 from itertools import count
 from pathlib import Path
 
@@ -13,10 +14,12 @@ from botocore.exceptions import EndpointResolutionError
 from botocore.retries.standard import ThrottledRetryableChecker, TransientRetryableChecker
 
 from tests.credentials.conftest import save, secret
-from tests.queues.jobs import error_kinds, run
+from tests.queues.jobs import definition, error_kinds, run
+from tests.support.process import wait_until
 from tests.support.service import Answer, answering
 from tocsin.domain.calls.aws import equivalent_status
 from tocsin.domain.credentials.model import Credential
+from tocsin.domain.instant import parse_instant
 
 THROWN = Answer(
     200, {"errorMessage": "boom", "errorType": "TypeError"}, {"X-Amz-Function-Error": "Unhandled"}
@@ -82,6 +85,88 @@ def test_expired_keys_are_replaced_and_retried_once(node, target, kind, status, 
         run(node, fields | {"credential": name}, retry={"initial": "1ms", "max_attempts": 3})
     signatures = " ".join(request.headers["authorization"] for request in target.asked)
     assert re.findall(r"KEY\d", signatures) == ["KEY1", "KEY2"]
+
+
+INVOKE = "/2015-03-31/functions/report/invocations"
+RUN_TASK, PUT_EVENTS = "AmazonEC2ContainerServiceV20141113.RunTask", "AWSEvents.PutEvents"
+RUN_SYNC = "AWSStepFunctions.StartSyncExecution"
+THROTTLED = {"ErrorCode": "ThrottlingException"}
+
+
+@pytest.mark.parametrize(
+    ("operation", "body", "cause", "attempts"),
+    [
+        (RUN_TASK, {"tasks": [{}], "failures": []}, None, 1),
+        (RUN_TASK, {"tasks": [], "failures": [{"reason": "RESOURCE:MEMORY"}]}, "no task: RES", 2),
+        (RUN_TASK, {"tasks": [], "failures": [{"reason": "ATTRIBUTE"}]}, "ATTRIBUTE", 1),
+        (RUN_TASK, {"tasks": [{}], "failures": [{"reason": "AGENT"}]}, "only some", 1),
+        (PUT_EVENTS, {"FailedEntryCount": 0, "Entries": [{}]}, None, 1),
+        (PUT_EVENTS, {"FailedEntryCount": 1, "Entries": [THROTTLED]}, "Throttling", 2),
+        (PUT_EVENTS, {"FailedEntryCount": 1, "Entries": [{}, THROTTLED]}, "1 of 2", 1),
+        (RUN_SYNC, {"status": "SUCCEEDED", "output": '{"status": "FAILED"}'}, None, 1),
+        (RUN_SYNC, {"input": "x" * 200_000, "status": "FAILED", "error": "Boom"}, "Boom", 1),
+    ],
+)
+def test_a_failure_with_status_200_is_retried_only_if_no_work_was_done(
+    node, target, aws, operation, body, cause, attempts
+):
+    target.first += [Answer(200, body)] * attempts
+    execution = run(node, aws | {"headers": {"X-Amz-Target": operation}})
+    assert error_kinds(execution) == [cause and "exception"] * attempts
+    assert (cause or "") in (execution["error"] or "")
+    assert len(execution["attempts"][0]["response"]["excerpt"]) < 100_000
+
+
+def test_success_keywords_replace_the_rule_of_an_operation(node, target, aws):
+    target.first.append(Answer(200, {"status": "FAILED", "error": "NothingToDo"}))
+    fields = {"headers": {"X-Amz-Target": RUN_SYNC}, "success_keywords": ["NothingToDo"]}
+    assert run(node, aws | fields)["state"] == "succeeded"
+
+
+@pytest.mark.parametrize(
+    ("path", "fields", "timeout"),
+    [
+        (INVOKE, {}, "15m30s"),
+        (INVOKE, {"timeout": "30s"}, "30s"),
+        (INVOKE, {"headers": {"X-Amz-Invocation-Type": "Event"}}, "30s"),
+        ("/", {"headers": {"x-amz-target": RUN_SYNC}}, "5m30s"),
+        ("/", {}, "30s"),
+    ],
+)
+def test_the_default_timeout_is_as_long_as_aws_may_work(node, aws, path, fields, timeout):
+    job = {"schedule": {"every": "24h"}, "target": aws | fields | {"url": aws["url"] + path}}
+    jobs = node.post("/jobs", job), *node.post("/jobs:batch", {"jobs": [job] * 2})["items"]
+    assert {node.get(f"/jobs/{job['id']}")["target"]["timeout"] for job in jobs} == {timeout}
+
+
+def test_a_function_that_outlasts_the_timeout_runs_again_only_on_request(node):
+    released = threading.Event()
+    keys = {"access_key_id": "AKID", "secret_access_key": secret(node, "KEY", "secret-key")}
+    with answering(lambda _: released.wait(60) and Answer(200)) as slow:
+        scope = {"region": "eu-west-1", "service": "lambda", "origins": [slow.url]}
+        save(node, "slow", type="aws", **keys, **scope)
+        fields = {"url": slow.url + INVOKE, "credential": "slow", "timeout": "1s"}
+        retry = {"on": ["timeout"], "initial": "1ms", "max_attempts": 2}
+        twice, once = run(node, fields, retry=retry), run(node, fields)
+        released.set()
+    assert (error_kinds(once), error_kinds(twice)) == (["timeout"], ["timeout"] * 2)
+    assert "set target.timeout to 15m30s" in once["error"]
+
+
+def test_an_idle_function_gets_time_to_wake(node, target, aws):
+    waking = Answer(409, None, {"x-amzn-ErrorType": "CodeArtifactUserPendingException"})
+    target.first += [waking] * 2
+    fields = aws | {"url": target.url + INVOKE}
+    job = node.post("/jobs", definition(fields, retry=None))
+
+    def find_waiting():
+        runs = node.get(f"/jobs/{job['id']}/executions")["items"]
+        return next((each for each in runs if each["attempts"]), None)
+
+    waiting = wait_until(find_waiting, "the first attempt")
+    node.client.delete(f"/api/v1/jobs/{job['id']}")
+    assert parse_instant(waiting["available_at"]) - parse_instant(waiting["due"]) >= 60_000
+    assert error_kinds(run(node, fields)) == ["http_status", None]
 
 
 def test_every_code_that_botocore_retries_is_temporary():

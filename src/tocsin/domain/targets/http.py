@@ -10,6 +10,8 @@ from msgspec import convert, json, to_builtins
 from msgspec.structs import asdict, replace
 from typing_extensions import override
 
+from tocsin.domain.calls.aws import equivalent_status
+from tocsin.domain.calls.aws_operations import STILL_RUNNING, Operation, find_operation
 from tocsin.domain.calls.placeholders import SECRET
 from tocsin.domain.credentials.model import CAPABILITY, CredentialUse
 from tocsin.domain.deferred.settings import DEFERRED_CAPABILITY, Deferral
@@ -216,9 +218,33 @@ class HttpTarget(Target, frozen=True, kw_only=True):
         if self.signing is not None:
             yield SIGNING_FIELD, self.signing
 
+    @property
+    def aws_operation(self) -> Operation | None:
+        """The operation that it calls, if AWS has rules of its own for that."""
+        return None if self.credential is None else find_operation(self.url, self.headers)
+
+    @property
+    def reads_whole_response(self) -> bool:
+        """Whether the body decides the result, so that an excerpt is not enough."""
+        operation = self.aws_operation
+        return self.keywords is not None or bool(operation and operation.find_failure)
+
+    def with_default_timeout(self, usual: Millis) -> Self:
+        """Return the target with the timeout that it has if its job sets none."""
+        limit = (operation := self.aws_operation) and operation.time_limit
+        return replace(self, timeout=max(usual, limit or 0))
+
     @override
     def is_retryable(self, attempt: Attempt, policy: RetryPolicy) -> bool:
         """Whether to retry; a Lambda function's exception, sent as a 200, counts as status 500."""
+        if (operation := self.aws_operation) is not None:
+            code = (attempt.details or {}).get("error_code")
+            if code == STILL_RUNNING and policy.on == RetryPolicy().on:
+                return False
+            if operation.is_temporary(code) and policy.retries(ErrorKind.HTTP_STATUS, 503):
+                return True
+            if operation.find_failure and attempt.error_kind is ErrorKind.EXCEPTION:
+                return policy.retries(ErrorKind.HTTP_STATUS, equivalent_status(str(code)) or 200)
         if attempt.error_kind is ErrorKind.EXCEPTION and attempt.http_status == 200:
             return policy.retries(ErrorKind.HTTP_STATUS, 500)
         return super().is_retryable(attempt, policy)

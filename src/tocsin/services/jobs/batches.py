@@ -193,7 +193,11 @@ class BulkJobParser:
             if target is None:
                 raise InvalidInput(problems)
             found = _store_in_cache(self._parts.targets, key, (target, target.to_json()))
-        return replace(found[0], **own), found[1] | own
+        target = replace(found[0], **own)
+        if "credential" in data and data.get("timeout") is None and isinstance(target, HttpTarget):
+            target = target.with_default_timeout(self._defaults.timeout)  # It depends on the URL.
+            return target, target.to_json()
+        return target, found[1] | own
 
 
 @lru_cache(maxsize=8_192)  # Shared by all batches, because it does not depend on the current time.

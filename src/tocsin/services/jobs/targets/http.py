@@ -87,7 +87,7 @@ def _read_target(
         problems.append(target_problem("method", message, "conflict"))
     if limit is not None:
         timeout = read_duration(limit, "target.timeout", 1, DAY, problems) or timeout
-    return HttpTarget(
+    target = HttpTarget(
         url=url,
         method=method,
         headers=pairs,
@@ -101,6 +101,7 @@ def _read_target(
         deferred=None if deferred is None else read_deferral(deferred, problems),
         keywords=keywords,
     )
+    return target.with_default_timeout(timeout) if limit is None else target
 
 
 def read_request(
