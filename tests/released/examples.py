@@ -118,6 +118,18 @@ EXAMPLES = {
     ("rule", "skipped_percent"): {"skipped_percent": 50},
     ("rule", "when.kinds=component"): {"when": {"kinds": ["component"]}},
     ("silence", "when.kinds=component"): {"when": {"kinds": ["component"]}},
+    ("source", "complete"): {"complete": True},
+    ("source", "error"): {"error": "no access"},
+    ("source", "environment"): {"environment": "a"},
+    **{
+        ("source", f"entries.{name}"): {"entries": [{"key": "a", name: value}]}
+        for name, value in {
+            "max_wait": "1m",
+            "max_duration": "1m",
+            "last_run": {"status": "idle", "at": "2026-01-01T00:00:00Z"},
+            "former_hash": "0123abcd",
+        }.items()
+    },
     ("runner", "allow_schedules"): {"allow_schedules": True},
     ("secret", "source"): {"value": None, "source": "file:/run/secrets/token"},
     ("silence", "recurring.oncalendar"): {"recurring": CALENDAR, "duration": "1h"},

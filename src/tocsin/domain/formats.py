@@ -48,6 +48,13 @@ FEATURES: list[Feature] = [
     Feature(6, "job", "target.arguments", within="target.function"),
     Feature(6, "job", "track"),
     Feature(6, "person"),
+    Feature(6, "source", "complete"),
+    Feature(6, "source", "error"),
+    Feature(6, "source", "environment"),
+    Feature(6, "source", "entries.max_wait"),
+    Feature(6, "source", "entries.max_duration"),
+    Feature(6, "source", "entries.last_run"),
+    Feature(6, "source", "entries.former_hash"),
 ]
 """What definitions can use in this format, and could not in the one before."""
 

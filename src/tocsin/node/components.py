@@ -16,6 +16,7 @@ from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
 from tocsin.node.outbound import OutboundComponents
 from tocsin.node.settings import Settings
+from tocsin.node.sqs_inputs import FailingQueues, check_consumers
 from tocsin.node.sso import check_role_rules
 from tocsin.node.tls import ServerTls
 from tocsin.services.backfills.problems import check_backfills
@@ -66,10 +67,12 @@ def add_checks(
         partial(_check_recorder, engine, settings),
         partial(_check_saturation, engine, settings),
         partial(_check_retention, engine),
-        partial(_check_sqs_inputs, engine, out),
+        lambda at: check_consumers(out.sqs_consumers if engine.is_leader else (), at),
         lambda _: check_secrets(settings, out.vault.external, out.vault.undecryptable),
         CertificateFiles(settings, tls).check,
     ]
+    if settings.sqs_inputs:
+        engine.monitor_deadlines.list_failing_queues = FailingQueues(store).list
     engine.published[PUBLISHED_AS] = watcher.publish
 
 
@@ -131,20 +134,6 @@ def _check_retention(engine: Engine, _now: Millis) -> Iterator[Problem]:
                 cause=f"Expired history is not being deleted, so the database grows: {error}",
                 remedy="Run `tocsin doctor`, and check that the database role may delete from "
                 "all of Tocsin's tables. Deletion is retried until it works.",
-            )
-
-
-def _check_sqs_inputs(engine: Engine, out: OutboundComponents, _now: Millis) -> Iterator[Problem]:
-    for consumer in out.sqs_consumers if engine.is_leader else ():
-        if consumer.error:
-            queue = consumer.queue
-            yield kinds.SQS_INPUT_FAILING.problem(
-                queue.url,
-                namespace=queue.namespace,
-                cause=f"No monitor reports arrive from this queue: {consumer.error}",
-                remedy=f"Check that the queue exists, and that the credential {queue.credential} "
-                "is valid and allows sqs:ReceiveMessage and sqs:DeleteMessage. The reports wait "
-                "in the queue meanwhile.",
             )
 
 

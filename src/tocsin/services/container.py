@@ -232,7 +232,9 @@ def make_services(
             directory=directory, now=now, new_id=new_id, forget=sign_in.clear_cache
         ),
         audit=AuditService(store=store),
-        reports=ReportService(monitors=monitors, ingester=ingester, now=now, new_id=new_id),
+        reports=ReportService(
+            store=store, monitors=monitors, ingester=ingester, now=now, new_id=new_id
+        ),
         schedulers=RegistrationService(
             store=store, monitors=monitors, ingester=ingester, now=now, new_id=new_id
         ),

@@ -27,6 +27,26 @@ async def test_the_first_key_owns_a_source_until_it_is_revoked(store):
         assert (await keyed.api.get(SHOP))["owner"] == "b"
 
 
+async def test_a_run_counts_by_the_key_of_its_scheduler_and_not_of_its_worker(store):
+    async with guarded(store) as keyed:
+        keys = {name: await keyed.make(name=name, **PING) for name in ("live", "staging", "worker")}
+        # The third request must not turn the owner's environment into a refused one.
+        for name, environment in (("live", "a"), ("staging", "b"), ("staging", "a")):
+            async with keyed.client(keys[name]["key"]) as client:
+                await client.put(SHOP, json=inventory(entry(), environment=environment))
+        assert "with the key staging" in (await keyed.api.get(SHOP))["error"]
+        async with keyed.client(keys["worker"]["key"]) as client:
+            for environment, status, health in (
+                ("b", "succeeded", "new"),
+                (None, "succeeded", "up"),
+                ("b", "failed", "up"),
+                ("a", "failed", "down"),
+            ):
+                report = {"status": status, "environment": environment}
+                await client.post(f"{LOAD}/reports", json=report)
+                assert await healths(keyed.api) == {"shop.load": health}
+
+
 async def test_a_key_reaches_only_the_sources_of_its_namespace_and_tags(store):
     async with guarded(store) as keyed:
         await send(keyed.api, entry())

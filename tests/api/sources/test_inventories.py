@@ -253,3 +253,32 @@ def test_the_manual_computes_the_same_names(key):
     (code,) = [text for name, text in blocks(MANUAL.read_text("utf-8")) if name == "python"]
     exec(code, defined := {})  # the project's own manual
     assert defined["monitor_name"]("shop", key) == monitor_name("shop", key)
+
+
+async def test_a_key_of_any_length_has_the_name_that_workers_compute(api):
+    keys = ["x" * 600 + end for end in "ab"]
+    await send(api, *map(entry, keys))
+    assert (await healths(api)).keys() == {monitor_name("shop", key) for key in keys}
+
+
+async def test_a_monitor_keeps_its_name_when_its_key_loses_the_arguments(api):
+    (name,) = (await send(api, entry("load('token')")))["monitors"].values()
+    for _ in range(2):
+        await send(api, entry("load #1", former_hash=name[-8:]))
+    report = {"status": "failed", "environment": "a", "monitor": {"tags": ["source:shop"]}}
+    path = f"{MONITORS}/{monitor_name('shop', 'load #1')}/reports"
+    assert (await api.ask("POST", path, status=202, json=report)).json()["title"] == "load #1"
+    assert await healths(api) == {name: "down"}
+
+
+@pytest.mark.parametrize("remedy", ["pause", "schedule"])
+async def test_a_user_can_settle_an_untranslatable_entry(api, remedy):
+    solar = {"key": "load", "problem": "solar"}
+    assert (await send(api, solar))["warnings"]
+    if remedy == "pause":
+        await api.ask("POST", f"{LOAD}/pause", json={})
+    else:
+        await api.ask("PATCH", LOAD, json={"schedule": {"every": "24h"}})
+    for _ in range(2):
+        assert (await send(api, solar))["warnings"] == []
+    assert bool((await api.get(LOAD))["due_at"]) == (remedy == "schedule")

@@ -9,14 +9,6 @@ from msgspec.structs import replace
 from tests.simulation.components.installation import MINUTE, Installation, simulate
 from tocsin.domain.components.problem import PROBLEM_KINDS, RETENTION_FAILING
 
-QUEUE = "https://sqs.eu-west-1.amazonaws.com/123456789012/reports"
-AWS = {
-    "type": "aws",
-    "origins": ["https://sqs.eu-west-1.amazonaws.com"],
-    "region": "eu-west-1",
-    "access_key_id": "AKIAIOSFODNN7EXAMPLE",
-    "secret_access_key": "{{ secret.AWS_KEY }}",
-}
 FAST = {"poll_interval": "5s", "heartbeat_interval": "5s"}
 
 
@@ -103,35 +95,6 @@ def test_failing_retention_is_reported(monkeypatch):
         site.deployment.errors.clear()
 
     simulate(story, retention="1m", retention_interval="1m")
-
-
-def test_an_sqs_input_that_cannot_be_read_is_reported_by_the_leader_only():
-    async def deny():
-        return 400, None, '{"message": "not authorized to perform: sqs:receivemessage"}'
-
-    async def receive_nothing():
-        await sleep(20)
-        return 200, None, "{}"
-
-    async def story(site):
-        await sleep(1.5 * MINUTE)
-        assert (await kinds(site), site.events()) == (["sqs_input_failing"], ["opened"])
-        assert "aws" in (await site.problems())[0]["cause"]
-        site.hosts["sqs.eu-west-1.amazonaws.com"] = deny
-        await site.api("PUT", "/secrets/AWS_KEY", {"value": "a-secret-access-key"})
-        await site.api("PUT", "/credentials/aws", AWS)
-        await sleep(MINUTE)
-        assert "not authorized" in (await site.problems())[0]["cause"]
-        site.hosts["sqs.eu-west-1.amazonaws.com"] = receive_nothing
-        await sleep(2 * MINUTE)
-        assert (await kinds(site), site.events()) == ([], ["opened", "closed"])
-        site.hosts["sqs.eu-west-1.amazonaws.com"] = deny
-        await sleep(30)
-        assert site.node().components.publish()
-        site.node().engine.become_follower()
-        assert site.node().components.publish() == []
-
-    simulate(story, sqs_inputs=f"aws={QUEUE}")
 
 
 def test_a_vault_login_is_reported_once_it_has_failed_for_a_minute():

@@ -5223,10 +5223,26 @@ export interface components {
              */
             enabled?: boolean | null;
             /**
+             * Former Hash
+             * @description If its key has changed: the hash that ends its monitor's name.
+             */
+            former_hash?: string | null;
+            /**
              * Key
              * @description Unique in the source.
              */
             key: string;
+            last_run?: components["schemas"]["LastRunIn"] | null;
+            /**
+             * Max Duration
+             * @description How long it lets a run last.
+             */
+            max_duration?: string | number | null;
+            /**
+             * Max Wait
+             * @description How long the scheduler lets a run wait.
+             */
+            max_wait?: string | number | null;
             /**
              * Problem
              * @description Why the adapter could not translate the schedule.
@@ -7220,6 +7236,29 @@ export interface components {
              * @example 2026-12-24T18:00:00Z
              */
             until: string;
+        };
+        /**
+         * LastRunIn
+         * @description What the scheduler's records say about an entry. It counts until the first result.
+         */
+        LastRunIn: {
+            /**
+             * At
+             * @description When the run failed, started or was due; since when none started.
+             */
+            at: string | null;
+            /** Error */
+            error?: string | null;
+            /**
+             * Message
+             * @description The output of a failed run.
+             */
+            message?: string | null;
+            /**
+             * Status
+             * @enum {string}
+             */
+            status: "failed" | "started" | "waiting" | "idle";
         };
         /**
          * LatenessOut
@@ -9755,10 +9794,20 @@ export interface components {
              */
             at?: string | null;
             /**
+             * Blocked
+             * @description With `log`: the run fails unless it starts again within the grace.
+             */
+            blocked?: boolean | null;
+            /**
              * Duration
              * @description Of the run that ended.
              */
             duration?: string | number | null;
+            /**
+             * Environment
+             * @description That of the source's instance which sent the run.
+             */
+            environment?: string | null;
             /**
              * Error
              * @description One line for people.
@@ -9778,6 +9827,21 @@ export interface components {
             message?: string | null;
             /** @description Creates the monitor if missing, and updates one that a report created. The report is stored even if this is invalid. */
             monitor?: components["schemas"]["ReportMonitorIn"] | null;
+            /**
+             * New Parts
+             * @description With `succeeded`: further parts that must succeed.
+             */
+            new_parts?: string[] | null;
+            /**
+             * Part
+             * @description Which part of the run, if not the first.
+             */
+            part?: string | null;
+            /**
+             * Resumes In
+             * @description The delay of the retry or of new parts; moves the default time limit.
+             */
+            resumes_in?: string | number | null;
             /**
              * Run
              * @description Ties a start to its heartbeats and its end.
@@ -11442,6 +11506,16 @@ export interface components {
             /** Key */
             key: string;
             /**
+             * Max Duration
+             * @description Lengthens the default time limit.
+             */
+            max_duration?: string;
+            /**
+             * Max Wait
+             * @description Lengthens the default grace.
+             */
+            max_wait?: string;
+            /**
              * Status
              * @enum {string}
              */
@@ -11449,9 +11523,14 @@ export interface components {
         };
         /**
          * SourceIn
-         * @description An inventory, or only its digest. A request with neither changes nothing.
+         * @description An inventory, its digest, or an error. A request with none of them changes nothing.
          */
         SourceIn: {
+            /**
+             * Complete
+             * @description Whether even an empty list of entries is certain.
+             */
+            complete?: boolean | null;
             /**
              * Cursor
              * @description Stored for the adapter's next start.
@@ -11464,6 +11543,16 @@ export interface components {
             digest?: string | null;
             /** Entries */
             entries?: components["schemas"]["EntryIn"][] | null;
+            /**
+             * Environment
+             * @description Differs between deployments, and outlasts restarts.
+             */
+            environment?: string | null;
+            /**
+             * Error
+             * @description The adapter's own trouble, while it lasts.
+             */
+            error?: string | null;
             /**
              * Instance
              * @description New for each process start.
@@ -11501,6 +11590,11 @@ export interface components {
              * @description The size of its last inventory.
              */
             entries: number;
+            /**
+             * Error
+             * @description Its adapter's trouble, or a shared name.
+             */
+            error: string | null;
             /** @description The number of its monitors. */
             health: components["schemas"]["HealthCountOut"];
             /**
@@ -12589,6 +12683,7 @@ export type Kind = components['schemas']['Kind'];
 export type LabelKind = components['schemas']['LabelKind'];
 export type LaneOut = components['schemas']['LaneOut'];
 export type LanesOut = components['schemas']['LanesOut'];
+export type LastRunIn = components['schemas']['LastRunIn'];
 export type LatenessOut = components['schemas']['LatenessOut'];
 export type LeaseCounts = components['schemas']['LeaseCounts'];
 export type LeaseOut = components['schemas']['LeaseOut'];

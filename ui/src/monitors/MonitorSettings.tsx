@@ -21,7 +21,7 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
               <Link className="link" to={`/monitors?source=${monitor.source}`}>
                 {monitor.source}
               </Link>
-              , which sets {monitor.entry.fields.join(", ")}
+              {monitor.entry.fields.length > 0 && `, which sets ${monitor.entry.fields.join(", ")}`}
             </dd>
           </>
         )}
@@ -34,7 +34,7 @@ export function MonitorSettings({ monitor }: { monitor: MonitorOut }) {
           </>
         )}
         <dt>Maximum duration</dt>
-        <dd>{monitor.longest_run ?? "Until the next deadline, up to 24 hours"}</dd>
+        <dd>{monitor.longest_run ?? defaultDuration(monitor)}</dd>
         <dt>Down after</dt>
         <dd>
           {count(failures, failures > 1 ? "consecutive failure" : "failure")}
@@ -101,4 +101,10 @@ function filtersOf(monitor: MonitorOut) {
 function defaultGrace({ due_at: due, deadline_at: deadline }: MonitorOut): string {
   if (!due || !deadline) return "10% of the interval (1 minute to 1 hour)";
   return `${formatDuration(Date.parse(deadline) - Date.parse(due))} (default)`;
+}
+
+function defaultDuration({ entry }: MonitorOut): string {
+  return entry?.max_duration
+    ? `Until the next deadline, and at least ${entry.max_duration}`
+    : "Until the next deadline, up to 24 hours";
 }

@@ -88,6 +88,7 @@ function SourceStatus({ source }: { source: SourceOut }) {
       <span className="dim">
         {source.kind}, seen <RelTime at={source.last_seen_at} />
       </span>
+      {source.error && <span className="tone-warn">Has an error</span>}
       {source.warnings.length > 0 && <span className="tone-warn">Has warnings</span>}
       {source.status !== "new" && source.entries === 0 && (
         <span className="tone-warn">No entries</span>
@@ -98,6 +99,7 @@ function SourceStatus({ source }: { source: SourceOut }) {
 
 function SourceNotes({ source }: { source: SourceOut }) {
   const notes = new Set(source.warnings.map(({ key, message }) => `${key}: ${message}`));
+  if (source.error) notes.add(source.error);
   if (source.status === "silent" || source.status === "offline") {
     notes.add("Missed runs are not detected until the source returns. Failures still alert.");
   }

@@ -44,10 +44,12 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
       monitor.reason === "silent"
         ? `Unknown since ${since}: due during a Tocsin outage`
         : `Unknown since ${since}: waiting for the next report`,
-    new: () =>
-      deadline && Date.parse(deadline) < now
+    new: () => {
+      if (monitor.entry && monitor.last_report_at) return "Waiting for the first result";
+      return deadline && Date.parse(deadline) < now
         ? `Never reported, expected by ${when(deadline)}`
-        : `Waiting for the first report${deadline ? `, due by ${when(deadline)}` : ""}`,
+        : `Waiting for the first report${deadline ? `, due by ${when(deadline)}` : ""}`;
+    },
     paused: () => {
       const entry = monitor.entry?.status ?? "enabled";
       if (entry !== "enabled") return `Paused since ${since}: ${entry} in its scheduler`;

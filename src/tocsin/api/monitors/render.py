@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from tocsin.domain.instant import Millis, format_instant, format_optional
-from tocsin.domain.monitors.codec import monitor_spec_to_json
+from tocsin.domain.monitors.codec import monitor_spec_to_json, scheduler_limits_to_json
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec, SourceEntry
 from tocsin.domain.monitors.state import Report, Transition
@@ -28,7 +28,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         **rendered,
         "slug": monitor.slug,
         "source": monitor.source,
-        "entry": None if monitor.entry is None else _entry_json(monitor.entry),
+        "entry": None if monitor.entry is None else _entry_json(monitor.entry, spec),
         "status": "paused" if paused else "active",
         "health": health,
         "since": format_instant(
@@ -57,9 +57,11 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
     }
 
 
-def _entry_json(entry: SourceEntry) -> dict[str, Any]:
+def _entry_json(entry: SourceEntry, spec: MonitorSpec) -> dict[str, Any]:
     status = "removed" if entry.removed_at else "enabled" if entry.enabled else "disabled"
-    return {"key": entry.key, "status": status, "fields": entry.fields}
+    return {"key": entry.key, "status": status, "fields": entry.fields} | scheduler_limits_to_json(
+        spec
+    )
 
 
 def redacted_monitor_json(record: MonitorWithState, now: Millis) -> dict[str, Any]:

@@ -30,6 +30,10 @@ class SourceEntryOut(TypedDict):
     key: str
     status: Literal["enabled", "disabled", "removed"]
     fields: Annotated[list[str], Field(description="What the source sets, and users cannot.")]
+    max_wait: NotRequired[Annotated[str, Field(description="Lengthens the default grace.")]]
+    max_duration: NotRequired[
+        Annotated[str, Field(description="Lengthens the default time limit.")]
+    ]
 
 
 class MonitorOut(TypedDict):

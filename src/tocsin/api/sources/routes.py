@@ -16,6 +16,7 @@ from tocsin.api.sources.schemas import SourceContactOut, SourceOut, SourcePage
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import Millis, format_instant
+from tocsin.domain.sources.environments import describe_conflict
 from tocsin.domain.sources.model import Source
 from tocsin.domain.sources.names import source_tag
 from tocsin.services.sources.schemas import MAX_INVENTORY_BYTES, SourceIn
@@ -103,6 +104,7 @@ def _source_json(source: Source, now: Millis) -> dict[str, Any]:
     return _summary_json(source, now) | {
         "tag": source_tag(source.name),
         "owner": source.owner,
+        "error": source.current_error(now) or describe_conflict(source, now),
         "interval": format_duration(source.interval),
         "entries": 0 if source.inventory is None else source.inventory.size,
         "instances": [instance.id for instance in source.live_instances(now)],

@@ -30,6 +30,7 @@ class SourceOut(_SourceSummary):
 
     tag: Annotated[str, Field(description="The tag of its monitors.")]
     owner: Annotated[str, Field(description="The name of the key that may update it.")]
+    error: Annotated[str | None, Field(description="Its adapter's trouble, or a shared name.")]
     interval: str
     entries: Annotated[int, Field(description="The size of its last inventory.")]
     health: Annotated[HealthCountOut, Field(description="The number of its monitors.")]

@@ -40,7 +40,7 @@ def list_sources(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
     columns = "NAME", "KIND", "STATUS", "ENTRIES", "WARNINGS", "LAST SEEN"
     table = ListTable(*columns, flexible=("NAME",), right=("ENTRIES", "WARNINGS"))
     for source in sources:
-        counts = f"{source['entries']:,}", str(len(source["warnings"]))
+        counts = f"{source['entries']:,}", str(len(source["warnings"]) + bool(source.get("error")))
         seen = format_relative_time(source["last_seen_at"], now)
         table.add(source["name"], source["kind"], _format_status(source), *counts, seen)
     table.print("no sources; one appears when a scheduler first sends its entries")
@@ -62,6 +62,8 @@ def show(name: SourceName, server: Server = DEFAULT_SERVER, as_json: AsJson = Fa
     details.add("Last seen", format_timestamp(source["last_seen_at"], now_ms()))
     details.add("Instances", f"{len(source['instances'])}, sending every {source['interval']}")
     details.add("Key", source["owner"])
+    if error := source.get("error"):
+        details.add("Error", Text(single_line(error), style="red"))
     for warning in source["warnings"]:
         line = single_line(f"{warning['key']}: {warning['message']}")
         details.add("Warning", Text(line, style="yellow"))

@@ -6,7 +6,9 @@ import msgspec
 import structlog
 
 from tocsin.delivery.queues.sqs import SqsError, SqsQueue
-from tocsin.domain.errors import NotLeader, StoreCorrupt, StoreError, TocsinError
+from tocsin.domain.errors import NotLeader, RateLimitExceeded, StoreCorrupt, StoreError, TocsinError
+from tocsin.domain.instant import Millis
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.services.monitors.json_reports import QueuedMessage
 
 log = structlog.stdlib.get_logger("tocsin.sqs")
@@ -30,21 +32,26 @@ class _Message(msgspec.Struct, rename="pascal"):
 
 
 class SqsConsumer:
-    """Passes the messages of one queue to ``ingest``, which must be idempotent."""
+    """Passes the messages of one queue to ``ingest``, which is idempotent and may warn."""
 
-    def __init__(self, queue: SqsQueue, ingest: Callable[[QueuedMessage], Awaitable[None]]) -> None:
+    def __init__(
+        self, queue: SqsQueue, ingest: Callable[[QueuedMessage], Awaitable[str | None]]
+    ) -> None:
         self.queue = queue
         self._ingest = ingest
         self._batch: list[_Message] = []
         self._backoff = 0.0
         self.error = ""
         """Why the last request to SQS failed; empty if it did not."""
+        self.rejection: tuple[Millis, str] | None = None
+        self.warning: tuple[Millis, str] | None = None
+        """When and why a message was last rejected, and last accepted only in part."""
 
     def interval(self) -> float:
         """Return the seconds to wait before polling the queue again."""
         return self._backoff
 
-    async def step(self, _now: int) -> None:
+    async def step(self, now: Millis) -> None:
         """Receive and store one batch of messages; raises ``StoreError`` if the database fails.
 
         The same batch is then retried. Receiving more during an outage would use up the messages'
@@ -52,7 +59,7 @@ class SqsConsumer:
         """
         try:
             self._batch = self._batch or await self._receive()
-            rejected = [one for one in self._batch if not await self._try_ingest(one)]
+            rejected = [one for one in self._batch if not await self._try_ingest(one, now)]
             batch, self._batch = self._batch, []
             await self._delete([one for one in batch if one not in rejected])
             await self._discard_rejected(rejected)
@@ -80,7 +87,7 @@ class SqsConsumer:
         messages = msgspec.convert(response.get("Messages") or [], list[_Message], strict=False)
         return sorted(messages, key=lambda one: one.attributes.sent_timestamp)
 
-    async def _try_ingest(self, message: _Message) -> bool:
+    async def _try_ingest(self, message: _Message, now: Millis) -> bool:
         queued = QueuedMessage(
             queue=self.queue.url,
             id=message.message_id,
@@ -88,7 +95,8 @@ class SqsConsumer:
             body=message.body,
         )
         try:
-            await self._ingest(queued)
+            if warning := await self._ingest(queued):
+                self.warning = now, mask_credentials(warning)
         except Exception as error:
             if isinstance(error, StoreError) and not isinstance(error, StoreCorrupt):
                 raise
@@ -99,6 +107,10 @@ class SqsConsumer:
                 error=str(error)[:500],
                 exc_info=not isinstance(error, TocsinError),
             )
+            is_first = message.attributes.approximate_receive_count == 1
+            if not (is_first and isinstance(error, RateLimitExceeded)):  # A burst, which passes.
+                reason = str(error) if isinstance(error, TocsinError) else "see the node's log"
+                self.rejection = now, mask_credentials(reason[:1_000])
             return False
         return True
 

@@ -111,6 +111,7 @@ CERTIFICATE_EXPIRING = _register("certificate_expiring", "certificate", critical
 VAULT_FAILING = _register("vault_failing", "vault", critical=True, after=MINUTE)
 SECRET_UNREADABLE = _register("secret_unreadable", "secret", critical=False, after=MINUTE)
 SQS_INPUT_FAILING = _register("sqs_input_failing", "queue", critical=True, after=MINUTE)
+SQS_MESSAGE_REJECTED = _register("sqs_message_rejected", "queue", critical=True)
 RETENTION_FAILING = _register("retention_failing", "retention", critical=False, after=5 * MINUTE)
 RECORDER_STUCK = _register("recorder_stuck", "recorder", critical=True, after=MINUTE // 2)
 NODE_SATURATED = _register("node_saturated", "node", critical=True)

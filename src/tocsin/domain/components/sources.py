@@ -13,6 +13,7 @@ from tocsin.domain.components.problem import (
 from tocsin.domain.components.retired_jobs import REPORTED_FOR
 from tocsin.domain.instant import Millis
 from tocsin.domain.sources.entries import MAX_REMOVED_KEYS
+from tocsin.domain.sources.environments import describe_conflict
 from tocsin.domain.sources.model import Inventory, Source, SourceStatus
 from tocsin.domain.sources.names import source_tag
 
@@ -39,40 +40,67 @@ def check_sources(
 
 
 def _source_problems(source: Source, now: Millis) -> Iterator[Problem]:
-    name = source.name
-    if source.status(now) is SourceStatus.OFFLINE:
+    name, error = source.name, source.current_error(now)
+    has_never_worked = error is not None and source.confirmed_at is None
+    if source.status(now) is SourceStatus.OFFLINE and not has_never_worked:
         yield SOURCE_OFFLINE.problem(
             name,
             namespace=source.namespace,
             since=source.confirmed_at,
             cause=f"The {source.kind} source has stopped sending its inventory, so its jobs may "
-            "not be running, and missed runs are not detected",
+            "not be running, and missed runs are not detected" + (f": {error}" if error else ""),
             remedy="Check that the scheduler or its watcher is running and can reach Tocsin. If "
             f"it is retired, run `tocsin sources delete {name}`.",
         )
+    if faults := list(_list_faults(source, now)):
+        causes, remedies = zip(*faults, strict=True)
+        yield SOURCE_PROBLEM.problem(
+            name,
+            namespace=source.namespace,
+            cause=". ".join(causes),
+            remedy=" ".join(remedies),
+            critical=has_never_worked,
+        )
     if source.inventory is not None:
-        yield from _inventory_problems(source, source.inventory, now)
+        yield from _removal_problems(source, source.inventory, now)
 
 
-def _inventory_problems(source: Source, inventory: Inventory, now: Millis) -> Iterator[Problem]:
+def _list_faults(source: Source, now: Millis) -> Iterator[tuple[str, str]]:
+    """Yield the cause and the remedy of whatever keeps entries from being fully monitored."""
+    name, inventory = source.name, source.inventory
+    if source.error and (error := source.current_error(now)):
+        remedy = "Correct the adapter's access to its scheduler; it keeps trying."
+        if source.confirmed_at is None:
+            yield f"No inventory has arrived, so missed runs are not detected: {error}", remedy
+        elif source.confirmed_at >= source.error.at:  # Otherwise it is silent, and goes offline.
+            yield f"The adapter works only in part: {error}", remedy
+    if conflict := describe_conflict(source, now):
+        yield (
+            conflict,
+            ("Give each environment its own source name. Revoke a key that was replaced."),
+        )
+    if inventory and inventory.size == 0 and not inventory.is_emptied:
+        yield (
+            "The inventory is empty, so no monitor was added or removed",
+            (
+                "Check that the adapter may read the scheduler's entries. If there are none any "
+                f"more, stop it and run `tocsin sources delete {name}`."
+            ),
+        )
+    elif inventory and inventory.warnings:
+        warnings = "; ".join(f"{each.key}: {each.message}" for each in inventory.warnings)
+        yield (
+            f"Not every entry is fully monitored: {warnings}",
+            (
+                f"Correct or exclude the entries that `tocsin sources show {name}` lists. An entry "
+                "without a usable schedule does not alert on missed runs: give its monitor a "
+                "schedule, or pause it."
+            ),
+        )
+
+
+def _removal_problems(source: Source, inventory: Inventory, now: Millis) -> Iterator[Problem]:
     name = source.name
-    if inventory.size == 0:
-        yield SOURCE_PROBLEM.problem(
-            name,
-            namespace=source.namespace,
-            cause="The inventory is empty, so no monitor was added or removed",
-            remedy="Check that the adapter may read the scheduler's entries. If there are none any "
-            f"more, stop it and run `tocsin sources delete {name}`.",
-        )
-    elif inventory.warnings:
-        yield SOURCE_PROBLEM.problem(
-            name,
-            namespace=source.namespace,
-            cause="Not every entry is fully monitored: "
-            + "; ".join(f"{warning.key}: {warning.message}" for warning in inventory.warnings),
-            remedy=f"Correct the entries that `tocsin sources show {name}` lists. An entry without "
-            "a usable schedule alerts on failures, but not on missed runs.",
-        )
     removals = [
         removal
         for removal in inventory.removals

@@ -3,9 +3,16 @@
 from msgspec.structs import replace
 
 from tocsin.domain.monitors.due_times import default_grace
-from tocsin.domain.monitors.model import Monitor, MonitorSpec
+from tocsin.domain.monitors.model import SCHEDULER_LIMITS, Monitor, MonitorSpec
 
-_ALLOWANCES = ("early", "clock_change_grace", "outage_wait", "longest_run", "stale_after")
+_ALLOWANCES = (
+    "early",
+    "clock_change_grace",
+    "outage_wait",
+    "longest_run",
+    "stale_after",
+    *SCHEDULER_LIMITS,
+)
 """Besides ``grace``, the fields that excuse a missing report for longer if they are larger."""
 
 _TIMING = ("schedule", "grace", "outage_after", *_ALLOWANCES)
@@ -23,7 +30,9 @@ def hastens_miss(before: Monitor, after: Monitor) -> bool:
             usual = default_grace(schedule, schedule.next_after(after.updated_at) or 0)
         except ValueError:  # An unknown time zone.
             return True
-        was, now = (usual if spec.grace is None else spec.grace for spec in (old, new))
+        was, now = (
+            usual + spec.max_wait if spec.grace is None else spec.grace for spec in (old, new)
+        )
         if now < was:
             return True
     return any(_may_shrink(getattr(old, name), getattr(new, name)) for name in _ALLOWANCES)

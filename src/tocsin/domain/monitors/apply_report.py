@@ -24,6 +24,7 @@ from tocsin.domain.monitors.repeated_and_late_reports import (
     update_client_times,
 )
 from tocsin.domain.monitors.report_filters import check_duration, classify_report
+from tocsin.domain.monitors.run_progress import end_part, postpone, record_obstacle
 from tocsin.domain.monitors.start_end_pairing import (
     add_run,
     count_failure,
@@ -68,7 +69,7 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
             at = min(report.client_time or report.at, report.happened_at)
             state = replace(state, pending_at=at, details=report.details or state.details)
         if report.run and report.error and not paused and report.run not in state.ended:
-            state = replace(state, obstacle=describe_failure(report)[0])
+            return update_state_only(monitor, state, record_obstacle(state, report))
         return MonitorUpdate(state=state)
     if paused and not monitor.spec.resume_on_report:
         return MonitorUpdate(state=state, report=replace(report, ignored=True))
@@ -77,6 +78,8 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
     if paused:
         resumed = resume(monitor, state, report.at)
         return resumed.followed_by(apply_classified_report(monitor, resumed.state, report))
+    if report.status is ReportStatus.SUCCEEDED and (report.part or report.new_parts):
+        return _apply_part(monitor, state, report)
     if report.status in RESULTS:
         return _apply_result(monitor, state, report)
     handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat
@@ -98,6 +101,7 @@ def _record_last_seen(state: MonitorState, report: Report) -> MonitorState:
         client_times=update_client_times(state, report),
         details=report.details or state.details,
         pending_at=None,
+        queue=report.source if report.queued else None,
     )
 
 
@@ -106,8 +110,10 @@ def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> Monit
     run = find_continued_run(monitor.spec, state, report)
     if run is None:
         return _record_run_start(monitor, state, add_run(state, report), report)
-    seen = replace(run, seen_at=report.at, awaits_retry=False)
-    if run.awaits_retry:  # The next attempt.
+    seen = replace(run, seen_at=report.at, awaits_retry=False, blocked_at=None, obstacle="")
+    if run.blocked_at is not None:
+        state = replace(state, obstacle=None)
+    if run.awaits_retry or run.blocked_at or (run.id and monitor.has_adapter):  # Another attempt.
         return _mark_alive(monitor, state, replace_run(state, run, seen), at)
     if not (run.id or report.continues or monitor.spec.stale_after):
         restarted = replace(seen, restarted_at=at, client_time=report.client_time)
@@ -142,16 +148,31 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
     return _mark_alive(monitor, state, after, at)
 
 
+def _restore_lost_start(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    """Begin a report's run if it is unknown. A later part may belong to a forgotten one."""
+    if report.part or find_run(state, report.run) or report.run in state.ended:
+        return MonitorUpdate(state=state)
+    return _record_run_start(monitor, state, add_run(state, report), report)
+
+
+def _apply_part(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
+    """Apply a part's success, which is a result only if it is the run's last."""
+    update = _restore_lost_start(monitor, state, report)
+    after, is_complete = end_part(update.state, report)
+    if is_complete:
+        return update.followed_by(_apply_result(monitor, after, report))
+    update = update.followed_by(update_state_only(monitor, update.state, after))
+    return replace(update, report=replace(report, status=ReportStatus.LOG))
+
+
 def _apply_failed_attempt(monitor: Monitor, state: MonitorState, report: Report) -> MonitorUpdate:
     """Let a run wait for its retry."""
-    update = MonitorUpdate(state=state)
-    if find_run(state, report.run) is None and report.run not in state.ended:  # Its start was lost.
-        update = _record_run_start(monitor, state, add_run(state, report), report)
+    update = _restore_lost_start(monitor, state, report)
     state = update.state
     if (run := find_run(state, report.run)) is None:
         return update
-    waiting = replace_run(state, run, replace(run, awaits_retry=True, has_heartbeat=False))
-    return update.followed_by(update_state_only(monitor, state, waiting))
+    waiting = replace(postpone(run, report), awaits_retry=True, has_heartbeat=False)
+    return update.followed_by(update_state_only(monitor, state, replace_run(state, run, waiting)))
 
 
 def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> MonitorUpdate:
@@ -209,7 +230,7 @@ def _apply_failure(
     after = replace(after, failed_at=failed_at, error=error, output=output)
     last_run = spec.schedule is not None and after.due_at is None
     if after.failures < spec.failures and not (state.alerting or last_run):
-        return _mark_alive(monitor, state, after, at)
+        return set_health(monitor, state, replace(after, wait_until=None), Health.UP, at)
     since = state.since if state.health is Health.DOWN else at
     return mark_down(monitor, state, after, Trouble.FAILED, at=at, since=since, detail=error)
 
@@ -254,10 +275,16 @@ def _record_manual_run(monitor: Monitor, state: MonitorState, result: Report) ->
 def _mark_alive(
     monitor: Monitor, state: MonitorState, after: MonitorState, at: Millis
 ) -> MonitorUpdate:
-    """Mark a monitor up, unless it has an active alert. Failure and miss counts are kept."""
+    """Mark a monitor up, unless it has an active alert. Failure and miss counts are kept.
+
+    An adapter reports every result, so its monitor waits for one.
+    """
     if state.alerting:
         return update_state_only(monitor, state, after)
-    return set_health(monitor, state, replace(after, wait_until=None), Health.UP, at)
+    after = replace(after, wait_until=None)
+    if state.health is not Health.UP and monitor.has_adapter:
+        return update_state_only(monitor, state, after)
+    return set_health(monitor, state, after, Health.UP, at)
 
 
 def _mark_recovered(

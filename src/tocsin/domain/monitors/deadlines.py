@@ -1,6 +1,6 @@
 """Mark a monitor down when its deadline has passed."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from msgspec.structs import replace
 
@@ -16,6 +16,7 @@ from tocsin.domain.monitors.due_times import (
     first_due_not_yet_missed,
     next_due_time,
     report_deadline,
+    restart_deadline,
     run_deadline,
     run_time_limit,
 )
@@ -33,6 +34,8 @@ from tocsin.domain.monitors.transitions import (
 OUTAGE_WAIT: Millis = 5 * MINUTE
 """How long a monitor waits for a report after an outage of Tocsin, unless configured."""
 
+QUEUE_RECHECK: Millis = MINUTE // 2
+
 
 def check_deadlines(
     monitor: Monitor, state: MonitorState, now: Millis, outages: Sequence[Outage] = ()
@@ -47,6 +50,19 @@ def check_deadlines(
     while update.state.check_at is not None and update.state.check_at <= now:
         update = update.followed_by(_apply_next_deadline(monitor, update.state, now, outages))
     return update
+
+
+def check_unless_queued(
+    failing: Collection[str],
+    monitor: Monitor,
+    state: MonitorState,
+    now: Millis,
+    outages: Sequence[Outage],
+) -> MonitorUpdate:
+    """Like ``check_deadlines``, but wait while the report may lie in one of the failing queues."""
+    if state.queue in failing and state.health is not Health.PAUSED:
+        return MonitorUpdate(state=replace(state, check_at=now + QUEUE_RECHECK))
+    return check_deadlines(monitor, state, now, outages)
 
 
 def _apply_next_deadline(
@@ -110,7 +126,7 @@ def _count_misses(
     if _is_running(state) or _find_outage(outages, earliest_report_time(spec, due), now):
         return update_state_only(monitor, state, after)
     after = replace(after, misses=state.misses + count)
-    if after.misses < spec.misses:
+    if after.misses < spec.misses or _follows_from_overrun(monitor, state):
         return update_state_only(monitor, state, after)
     missed = replace(after, trouble=Trouble.MISSED, since=state.due_at or due)
     return update_state_only(
@@ -118,10 +134,17 @@ def _count_misses(
     )
 
 
+def _follows_from_overrun(monitor: Monitor, state: MonitorState) -> bool:
+    """Whether these are the first runs that a source's scheduler skips for an overlong one."""
+    is_first = (state.missed_at or 0) < (state.began_at or 0)
+    is_overrun = state.trouble is Trouble.OVERRUN and not state.obstacle
+    return monitor.has_adapter and is_overrun and is_first
+
+
 def _expire_run(
     monitor: Monitor, state: MonitorState, run: Run, now: Millis, outages: Sequence[Outage]
 ) -> MonitorUpdate:
-    """Handle a run that has taken too long or has stopped sending heartbeats."""
+    """Handle a run that has taken too long, stays blocked or has stopped sending heartbeats."""
     if run.last_start > run.started_at and (
         outage := _find_outage(outages, run.started_at, run.last_start)
     ):
@@ -134,7 +157,9 @@ def _expire_run(
     was_down = state.health is Health.DOWN
     if outage := _find_outage(outages, run.seen_at, deadline):
         return _handle_run_in_outage(monitor, after, run, outage, now)
-    if deadline < limit:
+    if deadline == restart_deadline(monitor.spec, run):
+        trouble, error = Trouble.FAILED, run.obstacle
+    elif deadline < limit:
         trouble = Trouble.STALE
         error = f"no heartbeat for {format_duration(deadline - run.seen_at)}"
     else:

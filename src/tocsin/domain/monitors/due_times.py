@@ -144,7 +144,7 @@ def report_deadline(spec: MonitorSpec, due: Millis) -> Millis:
     schedule = spec.schedule
     if schedule is None:
         return due
-    grace = default_grace(schedule, due) if spec.grace is None else spec.grace
+    grace = default_grace(schedule, due) + spec.max_wait if spec.grace is None else spec.grace
     if _is_near_clock_change(schedule, due):
         grace += HOUR if spec.clock_change_grace is None else spec.clock_change_grace
     return due + grace + schedule.jitter
@@ -154,9 +154,19 @@ def run_time_limit(spec: MonitorSpec, run: Run) -> Millis:
     """Return when a run exceeds its time limit."""
     if spec.longest_run is not None:
         return run.started_at + spec.longest_run
-    following = due_after_report(spec, run.started_at)
-    latest = run.started_at + LONGEST_RUN
-    return latest if following is None else min(latest, report_deadline(spec, following))
+    since = max(run.started_at, run.resumes_at)
+    limit = since + LONGEST_RUN
+    if (following := due_after_report(spec, since)) is not None:
+        limit = min(limit, report_deadline(spec, following))
+    # The margin lets the scheduler end the run, and report that cause.
+    return max(limit, since + spec.max_duration + MIN_GRACE) if spec.max_duration else limit
+
+
+def restart_deadline(spec: MonitorSpec, run: Run) -> Millis | None:
+    """Return by when a blocked run must start again; ``None`` if it need not."""
+    if run.blocked_at is None or spec.schedule is None:
+        return None
+    return report_deadline(spec, run.blocked_at)
 
 
 def stale_at(spec: MonitorSpec, run: Run) -> Millis | None:
@@ -167,9 +177,9 @@ def stale_at(spec: MonitorSpec, run: Run) -> Millis | None:
 
 
 def run_deadline(spec: MonitorSpec, run: Run) -> Millis:
-    """Return when a run exceeds its time limit or its heartbeat timeout, whichever is first."""
+    """Return the first of a run's time limit, heartbeat timeout and restart deadline."""
     limit = max(run_time_limit(spec, run), run.wait_until)
-    return min(limit, stale_at(spec, run) or limit)
+    return min(limit, stale_at(spec, run) or limit, restart_deadline(spec, run) or limit)
 
 
 def _gap_to_next_due(schedule: Schedule, due: Millis) -> Millis | None:

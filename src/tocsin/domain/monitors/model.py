@@ -4,12 +4,14 @@ from collections.abc import Mapping
 from enum import StrEnum
 
 from msgspec import field
+from msgspec.structs import replace
 
 from tocsin.domain.alerts.incident import Link
 from tocsin.domain.duration import Duration
 from tocsin.domain.instant import HOUR, MINUTE, SECOND, Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.schedule import Schedule
+from tocsin.domain.sources.names import source_of, source_tag
 from tocsin.domain.value import Value
 
 MIN_GRACE: Millis = MINUTE
@@ -30,6 +32,10 @@ SHORTEST_OUTAGE: Millis = 10 * SECOND
 
 REPORTS_KEPT = 1_000
 """How many reports and health changes are kept for each monitor by default."""
+
+
+SCHEDULER_LIMITS = ("max_wait", "max_duration")
+"""The fields of ``MonitorSpec`` that only an inventory sets, and that no definition shows."""
 
 
 class Health(StrEnum):
@@ -122,6 +128,19 @@ class MonitorSpec(Value, frozen=True, kw_only=True):
     """The name of the monitor that this one depends on."""
     tags: tuple[str, ...] = ()
     metadata: Mapping[str, Json] = field(default_factory=dict)
+    max_wait: Duration = 0
+    """How long its source's scheduler lets a run wait. It is added to the default grace."""
+    max_duration: Duration = 0
+    """How long that scheduler lets a run last. The default time limit is longer."""
+
+    @property
+    def scheduler_limits(self) -> dict[str, Millis]:
+        """The values of ``SCHEDULER_LIMITS``."""
+        return {name: getattr(self, name) for name in SCHEDULER_LIMITS}
+
+    def with_limits_of(self, other: "MonitorSpec") -> "MonitorSpec":
+        """Return this definition with the scheduler's limits of the one that it replaces."""
+        return replace(self, **other.scheduler_limits)
 
     @property
     def has_keyword_filters(self) -> bool:
@@ -182,3 +201,11 @@ class Monitor(Value, frozen=True, kw_only=True):
     def source(self) -> str | None:
         """The name of the source that maintains the monitor, if any."""
         return None if self.entry is None else self.entry.source
+
+    @property
+    def has_adapter(self) -> bool:
+        """Whether a source reports its runs, even if the first inventory is still to come."""
+        return self.entry is not None or (
+            self.origin is MonitorOrigin.REPORT
+            and source_tag(source_of(self.name)) in self.spec.tags
+        )

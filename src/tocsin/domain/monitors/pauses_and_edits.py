@@ -198,6 +198,8 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
                 seen_at=min(run.seen_at, now),
                 restarted_at=_clamp_to_now(run.restarted_at, now),
                 wait_until=0,
+                resumes_at=min(run.resumes_at, now),
+                blocked_at=_clamp_to_now(run.blocked_at, now),
             )
             for run in state.runs
         ),

@@ -60,6 +60,14 @@ class Report(Value, frozen=True, kw_only=True):
     """Whether this log report announces that the next run has not started yet."""
     will_retry: bool = False
     """Whether this log report is a failed attempt, after which its run waits for a retry."""
+    resumes_in: Millis | None = None
+    """How long the scheduler delays the retry, or the last of the new parts."""
+    blocked: bool = False
+    """Whether this log report says that its run cannot go on."""
+    part: str = ""
+    """The part of the run that it is about; empty for the first one."""
+    new_parts: tuple[str, ...] = ()
+    """The parts that this one has started, and that must succeed too."""
     manual: bool = False
     """Whether a person started the run, which therefore says nothing about the schedule."""
     ignored: bool = False
@@ -103,6 +111,14 @@ class Run(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_K
     """Whether the run is between two attempts, when it sends no heartbeats."""
     is_counted: bool = False
     """Whether its expiry has counted as a failure."""
+    resumes_at: Millis = 0
+    """When its scheduler continues it after a delay. The default time limit counts from there."""
+    blocked_at: Millis | None = None
+    """Since when it cannot go on. It must start again within the grace period."""
+    obstacle: str = ""
+    """What blocks it."""
+    parts: tuple[str, ...] = ()
+    """The parts that it waits for, once the first has succeeded."""
 
     @property
     def last_start(self) -> Millis:
@@ -208,6 +224,10 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """The value of ``since`` when the silence of its source made the monitor unknown."""
     backlog_until: Millis = 0
     """No run is missed before this, because runs from before the creation are still arriving."""
+    early_parts: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """The parts that succeeded before those that started them, each with its own new parts."""
+    queue: str | None = None
+    """The URL of the queue through which the last report came, if any."""
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""

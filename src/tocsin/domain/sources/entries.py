@@ -46,6 +46,14 @@ def set_user_pause(monitor: Monitor, until: Millis | None) -> Monitor | None:
     return replace(monitor, entry=replace(monitor.entry, user_pause=until))
 
 
+def is_settled_by_user(monitor: Monitor, state: MonitorState) -> bool:
+    """Whether a user has paused an untranslatable entry's monitor, or given it a schedule."""
+    if (entry := monitor.entry) is None:
+        return monitor.spec.schedule is not None
+    is_paused = state.health is Health.PAUSED and (entry.is_active or bool(entry.user_pause))
+    return is_paused or (monitor.spec.schedule is not None and "schedule" not in entry.fields)
+
+
 def list_removals(monitors: Iterable[Monitor], interval: Millis) -> tuple[Removal, ...]:
     """Return the newest removals of established entries, oldest first."""
     keys: defaultdict[Millis, list[str]] = defaultdict(list)

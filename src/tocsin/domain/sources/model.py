@@ -2,6 +2,8 @@
 
 from enum import StrEnum
 
+from msgspec import field
+
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.value import Value
 
@@ -36,6 +38,25 @@ class Instance(Value, frozen=True, kw_only=True, omit_defaults=True):
     """Whether ``seen_at`` is only when another instance ended a silence of all of them."""
 
 
+class Environment(Value, frozen=True, kw_only=True, omit_defaults=True):
+    """A deployment that uses a source's name, such as production or staging."""
+
+    id: str
+    """Empty if its adapter names none."""
+    key: str
+    """The name of its scheduler's key."""
+    since: Millis
+    seen_at: Millis
+    is_refused: bool = False
+
+
+class AdapterError(Value, frozen=True, kw_only=True):
+    """What an adapter last reported about its own trouble."""
+
+    message: str
+    at: Millis
+
+
 class EntryWarning(Value, frozen=True, kw_only=True):
     """Why a part of an entry has no effect."""
 
@@ -61,6 +82,10 @@ class Inventory(Value, frozen=True, kw_only=True, omit_defaults=True):
     removals: tuple[Removal, ...] = ()
     review_at: Millis | None = None
     """When the entries are needed even if unchanged: to retry a warning, or for retention."""
+    is_emptied: bool = False
+    """Whether the scheduler had entries, and certainly has none now."""
+    aliases: dict[str, str] = field(default_factory=dict)
+    """The names of the monitors that an earlier key created, by the name for the present key."""
 
 
 class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
@@ -89,6 +114,8 @@ class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The deadlines of its monitors apply up to here. Later ones are held."""
     shows_unknown: bool = False
     """Whether its monitors were marked unknown, and have to be restored when it returns."""
+    environments: tuple[Environment, ...] = ()
+    error: AdapterError | None = None
 
     @property
     def seen_at(self) -> Millis:
@@ -102,11 +129,19 @@ class Source(Value, frozen=True, kw_only=True, omit_defaults=True):
 
     def status(self, now: Millis) -> SourceStatus:
         """Return the status. A source that never completes its inventory also goes offline."""
-        if now - (self.confirmed_at or self.created_at) > OFFLINE_AFTER * self.interval:
+        if not self.is_recent(self.confirmed_at or self.created_at, now):
             return SourceStatus.OFFLINE
         if self.confirmed_at is None:
             return SourceStatus.NEW
         return SourceStatus.ONLINE if self.live_instances(now) else SourceStatus.SILENT
+
+    def is_recent(self, at: Millis, now: Millis) -> bool:
+        """Whether an adapter that sent something at this time does not count as offline yet."""
+        return now - at <= OFFLINE_AFTER * self.interval
+
+    def current_error(self, now: Millis) -> str | None:
+        """Return the trouble that an adapter still reports, if any."""
+        return self.error.message if self.error and self.is_recent(self.error.at, now) else None
 
     def is_silent(self, now: Millis) -> bool:
         """Whether it is silent or offline."""

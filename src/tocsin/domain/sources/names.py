@@ -20,6 +20,11 @@ def monitor_prefix(source: str) -> str:
     return f"{source}."
 
 
+def source_of(monitor: str) -> str:
+    """Return the name of the source that a monitor of this name would belong to."""
+    return monitor.partition(".")[0]
+
+
 def monitor_name(source: str, key: str) -> str:
     """Return the name of an entry's monitor, with a hash only if the key had to be changed."""
     prefix = monitor_prefix(source)

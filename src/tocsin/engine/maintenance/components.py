@@ -90,7 +90,7 @@ class ComponentWatcher:
         stored, nodes = await self._store.list_problems(), await self._store.nodes()
         running = [node for node in nodes if node.lease_until >= now]
         seen: list[tuple[Problem, str | None]] = [
-            (problem, node.name) for node in running for problem in _published_problems(node)
+            (problem, node.name) for node in running for problem in published_problems(node)
         ]
         known, complete = [one.problem for one in stored.problems], True
         for check in self.stored_checks:
@@ -128,6 +128,7 @@ class ComponentWatcher:
                 )
 
 
-def _published_problems(node: Node) -> list[Problem]:
+def published_problems(node: Node) -> list[Problem]:
+    """Return the problems in a node's last heartbeat, including those that are not open yet."""
     published = node.load.get(PUBLISHED_AS) if isinstance(node.load, dict) else None
     return msgspec.convert(published or [], list[Problem])

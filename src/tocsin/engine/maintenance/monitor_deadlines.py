@@ -1,12 +1,14 @@
 """Check the deadlines of monitors, and record Tocsin's own outages."""
 
+from collections.abc import Awaitable, Callable, Collection
+from functools import partial
 from typing import Protocol
 
 import structlog
 
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import SECOND, Millis
-from tocsin.domain.monitors.deadlines import check_deadlines
+from tocsin.domain.monitors.deadlines import check_unless_queued
 from tocsin.domain.monitors.model import SHORTEST_OUTAGE
 from tocsin.domain.monitors.pauses_and_edits import apply_clock_reset
 from tocsin.engine.clock import Clock
@@ -32,6 +34,7 @@ class MonitorDeadlines:
     def __init__(self, *, store: _Store, clock: Clock) -> None:
         self._store = store
         self._clock = clock
+        self.list_failing_queues: Callable[[Millis], Awaitable[Collection[str]]] | None = None
         self._heartbeat_at: Millis | None = None
         """When this node last recorded that it can receive reports."""
         self._cursor: str | None = None
@@ -64,8 +67,10 @@ class MonitorDeadlines:
             await self._record_availability(now)
         due = await self._store.next_monitor_check()
         count = 0
+        failing = await self.list_failing_queues(now) if self.list_failing_queues else ()
+        check = partial(check_unless_queued, failing)
         while due is not None and due <= now:
-            changed, due = await self._store.check_monitors(check_deadlines, now=now)
+            changed, due = await self._store.check_monitors(check, now=now)
             count += changed
         return count
 

@@ -149,8 +149,9 @@ def find_differing_fields(monitor: Monitor, fields: Mapping[str, Any], now: Mill
             after = read_monitor(data, now=now, previous=schedule, own_id=monitor.id)
         except InvalidInput:
             return True
+        spec = after.spec.with_limits_of(monitor.spec)
         return (
-            (after.name, _normalize_utc(after.spec)) != (monitor.name, _normalize_utc(monitor.spec))
+            (after.name, _normalize_utc(spec)) != (monitor.name, _normalize_utc(monitor.spec))
             or after.slug not in {None, monitor.slug}
             or after.ping_id not in {None, monitor.ping_id}
         )

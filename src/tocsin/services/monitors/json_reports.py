@@ -17,6 +17,8 @@ from tocsin.domain.monitors.diagnosis import MAX_ERROR
 from tocsin.domain.monitors.model import MonitorOrigin, MonitorSpec
 from tocsin.domain.monitors.repeated_and_late_reports import MAX_SKEW, is_out_of_order
 from tocsin.domain.monitors.state import RESULTS, Report, ReportStatus
+from tocsin.domain.sources.environments import is_refused
+from tocsin.domain.sources.names import source_of
 from tocsin.services.common.durations import read_optional_duration
 from tocsin.services.common.instants import read_instant
 from tocsin.services.common.scope import CallerScope, ScopedService
@@ -28,6 +30,7 @@ from tocsin.services.monitors.report_batching import ReportIngester
 from tocsin.services.monitors.schemas import MAX_BODY, ReportIn, ReportMonitorIn
 from tocsin.services.monitors.sent_definitions import create_without_refused, sync_unless_refused
 from tocsin.services.monitors.service import MonitorService
+from tocsin.store.port import SourceStore
 from tocsin.store.port.monitors import MonitorWithState
 
 MAX_WARNING = 1_000
@@ -104,11 +107,13 @@ class ReportService(ScopedService):
     def __init__(
         self,
         *,
+        store: SourceStore,
         monitors: MonitorService,
         ingester: ReportIngester,
         now: Callable[[], Millis],
         new_id: Callable[[], str],
     ) -> None:
+        self._store = store
         self._monitors = monitors
         self._ingester = ingester
         self._now = now
@@ -125,13 +130,16 @@ class ReportService(ScopedService):
 
         Raises ``InvalidInput`` for other invalid data, ``NotFound`` for an unknown monitor, and
         ``RateLimitExceeded`` for too many reports. Raises ``Conflict``, after storing the report,
-        if the caller may not change the definition.
+        if the caller may not change the definition, and without storing it for a run from an
+        environment that its source refuses.
         """
         definition = None
         if isinstance(data, dict) and isinstance(data.get("monitor"), dict):
             definition, data = data["monitor"], data | {"monitor": None}
         fields = validate_input(ReportIn, data)
         report = sender.apply_queue_metadata(self._build_report(fields, sender))
+        if environment := fields.get("environment"):
+            ref = await self._resolve_entry(ref, environment)
         name, refusal, conflict = resolve_reported_name(ref), None, None
         if definition is None:
             found = await self._monitors.get(name)
@@ -163,6 +171,17 @@ class ReportService(ScopedService):
             ignored_fields=ignored,
             warning="; ".join(warnings)[:MAX_WARNING] or None,
         )
+
+    async def _resolve_entry(self, name: str, environment: str) -> str:
+        """Return the name of the monitor that an adapter's run counts for."""
+        source = await self._store.find_source(self._scope.namespace, source_of(name))
+        if source is not None and is_refused(source, environment):
+            raise Conflict(
+                f"the source {source.name} belongs to another key than that of the scheduler which "
+                "sent this run; give each environment its own source name",
+                code="other_environment",
+            )
+        return source.inventory.aliases.get(name, name) if source and source.inventory else name
 
     async def _create_or_sync(
         self, ref: str, definition: dict[str, Any], report: Report
@@ -197,6 +216,15 @@ class ReportService(ScopedService):
         if (manual := bool(fields.get("manual"))) and (will_retry or status not in RESULTS):
             message = "needs the status succeeded or failed, without will_retry"
             add_problem(problems, "manual", message, "conflict")
+        resumes_in = read_optional_duration(fields, "resumes_in", 0, MAX_DURATION, problems)
+        for name, is_allowed, needed in (
+            ("resumes_in", will_retry or fields.get("new_parts"), "will_retry or new_parts"),
+            ("blocked", status is ReportStatus.LOG and fields.get("error"), "a log with an error"),
+            ("part", status in RESULTS, "the status succeeded or failed"),
+            ("new_parts", status is ReportStatus.SUCCEEDED, "the status succeeded"),
+        ):
+            if fields.get(name) and not (is_allowed and fields.get("run")):
+                add_problem(problems, name, f"needs {needed}, and a run id", "conflict")
         if problems:
             raise InvalidInput(problems)
         return Report(
@@ -204,6 +232,10 @@ class ReportService(ScopedService):
             status=ReportStatus.LOG if will_retry else status,
             will_retry=will_retry,
             manual=manual,
+            resumes_in=resumes_in,
+            blocked=bool(fields.get("blocked")),
+            part=fields.get("part") or "",
+            new_parts=tuple(fields.get("new_parts") or ()),
             at=self._now(),
             client_time=client_time,
             run=sanitize_text(fields.get("run") or ""),

@@ -14,6 +14,8 @@ from tocsin.services.jobs.schemas import MAX_DESCRIPTION, NAME_PATTERN, Schedule
 MAX_BODY: Final = 100_000
 """Maximum stored bytes of a report's body."""
 
+_PartId = Annotated[str, Field(pattern="^[A-Za-z0-9_-]{1,36}$")]
+
 
 @with_config(STRICT)
 class MonitorIn(TypedDict, total=False):
@@ -215,6 +217,23 @@ class ReportIn(TypedDict, total=False):
     will_retry: Annotated[
         bool | None,
         Field(description="The failed attempt is no result: it is logged, and its run goes on."),
+    ]
+    resumes_in: Annotated[
+        Duration,
+        Field(description="The delay of the retry or of new parts; moves the default time limit."),
+    ]
+    blocked: Annotated[
+        bool | None,
+        Field(description="With `log`: the run fails unless it starts again within the grace."),
+    ]
+    part: Annotated[_PartId | None, Field(description="Which part of the run, if not the first.")]
+    new_parts: Annotated[
+        list[_PartId] | None,
+        Field(max_length=100, description="With `succeeded`: further parts that must succeed."),
+    ]
+    environment: Annotated[
+        str | None,
+        Field(max_length=100, description="That of the source's instance which sent the run."),
     ]
     manual: Annotated[
         bool | None,

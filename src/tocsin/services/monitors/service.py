@@ -179,7 +179,7 @@ class MonitorService(MonitorControls):
         monitor = current.monitor
         data = add_source_fields(monitor, data)
         definition = read_monitor(data, now=now, previous=monitor.spec.schedule, own_id=monitor.id)
-        spec = definition.spec
+        spec = definition.spec.with_limits_of(monitor.spec)
         self._scope.require_tag(spec.tags)
         if spec.schedule is not None and spec.schedule.lacks_calendar_days:
             spec = replace(spec, schedule=bind_calendar(spec.schedule, calendars, now))

@@ -8,15 +8,31 @@ from typing import Any
 from msgspec.structs import replace
 
 from tocsin.domain.calendars.binding import bind_calendar
-from tocsin.domain.errors import InvalidInput
+from tocsin.domain.duration import MAX_DURATION
+from tocsin.domain.errors import FieldProblem, InvalidInput
 from tocsin.domain.instant import Millis
 from tocsin.domain.json_text import json_text
-from tocsin.domain.monitors.model import Monitor, MonitorOrigin, MonitorSpec, SourceEntry
+from tocsin.domain.monitors.diagnosis import describe_failure
+from tocsin.domain.monitors.model import (
+    SCHEDULER_LIMITS,
+    Monitor,
+    MonitorOrigin,
+    MonitorSpec,
+    SourceEntry,
+)
+from tocsin.domain.monitors.state import Report, ReportStatus
 from tocsin.domain.schedule.open_days import OpenDays
+from tocsin.domain.sources.discovery import LastRun
 from tocsin.domain.sources.names import monitor_name, source_tag
+from tocsin.services.common.durations import read_optional_duration
+from tocsin.services.common.instants import require_instant
 from tocsin.services.monitors.definitions import read_monitor
+from tocsin.services.monitors.json_reports import error_summary, sanitize_text
 from tocsin.services.monitors.source_fields import default_title, user_fields
 from tocsin.services.sources.schemas import EntryIn
+
+MAX_KEY = 500
+"""How much of a key is stored. All of it determines the monitor's name."""
 
 _ENTRY_FIELDS = frozenset(EntryIn.__annotations__)
 _RESERVED = ("name", "slug", "ping_id")
@@ -34,7 +50,20 @@ class EntryDefinition:
 
 def entry_digest(sent: EntryIn) -> str:
     """Return a fingerprint, with which an unchanged entry needs no validation."""
-    return blake2b(json_text(sent).encode(), digest_size=8).hexdigest()
+    lasting = {name: value for name, value in sent.items() if name != "last_run"}
+    return blake2b(json_text(lasting).encode(), digest_size=8).hexdigest()
+
+
+def read_last_run(sent: EntryIn, now: Millis) -> LastRun | None:
+    """Read an entry's ``last_run``, with credentials masked; raises ``InvalidInput``."""
+    if (last := sent.get("last_run")) is None:
+        return None
+    at = min(now, require_instant(last["at"], "last_run.at"))
+    line, body = error_summary(last.get("error")), sanitize_text(last.get("message") or "").encode()
+    error, output = describe_failure(
+        Report(id="", status=ReportStatus.LOG, at=at, error=line, body=body)
+    )
+    return LastRun(status=last["status"], at=at, error=error, output=output)
 
 
 def read_entry(
@@ -50,10 +79,18 @@ def read_entry(
     """
     key, tag = sent["key"], source_tag(source)
     own = _monitor_fields(sent)
-    warnings = [problem] if (problem := sent.get("problem")) else []
+    problems: list[FieldProblem] = []
+    limits = {
+        name: read_optional_duration(sent, name, 0, MAX_DURATION, problems) or 0
+        for name in SCHEDULER_LIMITS
+    }
+    warnings = [f"{each.field} {each.message}" for each in problems]
     warnings += [f"{name} cannot be set" for name in _RESERVED if own.pop(name, None) is not None]
     kept = {} if before is None else user_fields(before)
-    kept.pop("schedule", None)
+    # Users can supply a schedule that the adapter cannot translate.
+    claimed = () if sent.get("problem") and "schedule" not in own else ("schedule",)
+    if claimed:
+        kept.pop("schedule", None)
     user_tags = [each for each in kept.pop("tags", ()) if each != tag]
     is_users = before is not None and before.origin is MonitorOrigin.PERSON
     overridden = own.keys() & kept.keys() if is_users else set()
@@ -77,14 +114,15 @@ def read_entry(
     own_tags = (each for each in own.get("tags", ()) if not (is_users and each in user_tags))
     entry = SourceEntry(
         source=source,
-        key=key,
-        fields=tuple(sorted({"schedule", *own} - {"tags"})),
+        key=key[:MAX_KEY],
+        fields=tuple(sorted({*claimed, *own} - {"tags"})),
         tags=tuple(dict.fromkeys([tag, *own_tags])),
         enabled=sent.get("enabled") is not False,
         user_pause=None if before is None or before.entry is None else before.entry.user_pause,
-        digest="" if warnings or overridden else entry_digest(sent),
+        digest="" if warnings or overridden or sent.get("problem") else entry_digest(sent),
     )
     ignored = [name for name in _monitor_fields(sent) if name not in own]
+    spec = replace(spec, **limits)
     return EntryDefinition(spec=spec, entry=entry, warnings=warnings, ignored_fields=ignored)
 
 

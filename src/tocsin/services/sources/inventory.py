@@ -14,8 +14,10 @@ from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.instant import DAY, Millis
 from tocsin.domain.monitors.model import Monitor, MonitorOrigin
 from tocsin.domain.monitors.pauses_and_edits import initial_state
+from tocsin.domain.monitors.state import MonitorState, MonitorUpdate
 from tocsin.domain.schedule.open_days import OpenDays
-from tocsin.domain.sources.entries import apply_entry, list_removals
+from tocsin.domain.sources.discovery import LastRun, apply_last_run
+from tocsin.domain.sources.entries import apply_entry, is_settled_by_user, list_removals
 from tocsin.domain.sources.model import MAX_WARNINGS, EntryWarning, Inventory, Source
 from tocsin.domain.sources.names import monitor_name, monitor_prefix, source_tag
 from tocsin.domain.value import Json
@@ -27,7 +29,13 @@ from tocsin.services.common.scope import AuditedService, CallerScope
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.services.monitors.changes import audit_fields
-from tocsin.services.sources.entries import EntryDefinition, entry_digest, read_entry
+from tocsin.services.sources.entries import (
+    MAX_KEY,
+    EntryDefinition,
+    entry_digest,
+    read_entry,
+    read_last_run,
+)
 from tocsin.services.sources.schemas import EntryIn
 from tocsin.store.port import MonitorDefinitionStore, SourceStore
 from tocsin.store.port.monitors import MonitorEdit, MonitorEditor, MonitorQuery, MonitorWithState
@@ -71,6 +79,18 @@ async def compare_monitors(
     )
 
 
+def _find_aliases(
+    wanted: Mapping[str, EntryIn], stored: Comparison[MonitorWithState]
+) -> dict[str, str]:
+    """Map the names of the entries whose key has changed to those of their existing monitors."""
+    by_hash = {each.monitor.name.rpartition("-")[2]: each.monitor.name for each in stored.unlisted}
+    return {
+        name: by_hash.pop(former)
+        for name, sent in wanted.items()
+        if (former := sent.get("former_hash") or "") in by_hash
+    }
+
+
 class InventoryWriter(AuditedService[InventoryStore]):
     """Writes the monitors of one request in batches, and only those that differ.
 
@@ -97,35 +117,46 @@ class InventoryWriter(AuditedService[InventoryStore]):
         self.ignored_fields: dict[str, list[str]] = {}
         """The fields that were dropped, by key."""
         self._warnings: list[EntryWarning] = []
+        self._last_runs: dict[str, LastRun] = {}
+        """Those that change a monitor's state, by its name."""
         self._is_complete = True
         """``False`` if a concurrent request kept an entry from being stored."""
         self._new: list[tuple[MonitorWithState, AuditEntry]] = []
         self._edited: list[tuple[str, MonitorEditor]] = []
         self._deleted: list[tuple[str, AuditEntry]] = []
 
-    async def apply(self, entries: Sequence[EntryIn], digest: str | None) -> Inventory:
+    async def apply(
+        self, entries: Sequence[EntryIn], digest: str | None, *, complete: bool
+    ) -> Inventory:
         """Create, update and pause monitors, and delete those whose retention has ended."""
         wanted = await self._name_entries(entries)
         stored = await compare_monitors(self._store, self._source, wanted)
+        if aliases := _find_aliases(wanted, stored):
+            wanted = {aliases.get(name, name): sent for name, sent in wanted.items()}
+            self.names = {key: aliases.get(name, name) for key, name in self.names.items()}
+            stored = await compare_monitors(self._store, self._source, wanted)
         calendars = await load_calendars(self._store, self._source.namespace)
         async for name, sent in cooperatively(wanted.items()):
             await self._apply_entry(sent, stored.listed.get(name), calendars)
             await self._flush_if_full()
         now = self._now()
         removed = [current.monitor for current in stored.unlisted]
-        if entries:  # Otherwise the adapter has probably lost access to them.
+        if entries or complete:  # Otherwise the adapter has probably lost access to them.
             removed = await self._remove(stored.unlisted, now)
         await self._flush()
+        await self._apply_last_runs()
         reviews = [
             max(monitor.entry.removed_at + self._limits.retention, now + DAY)
             for monitor in removed
             if monitor.entry and monitor.entry.removed_at
         ]
-        if self._warnings or self.ignored_fields:
+        if self._warnings or self.ignored_fields or any(sent.get("problem") for sent in entries):
             reviews.append(now + RETRY_AFTER * self._source.interval)
         return Inventory(
             size=len(wanted),
             digest=digest,
+            is_emptied=complete and not entries and bool(removed),
+            aliases=aliases,
             warnings=tuple(self._warnings),
             removals=list_removals(removed, self._source.interval),
             review_at=min(reviews, default=None) if self._is_complete else now,
@@ -150,7 +181,8 @@ class InventoryWriter(AuditedService[InventoryStore]):
         self, sent: EntryIn, current: MonitorWithState | None, calendars: Mapping[str, OpenDays]
     ) -> None:
         key, before = sent["key"], None if current is None else current.monitor
-        if before and before.entry and before.entry.digest == entry_digest(sent):
+        if current and before and before.entry and before.entry.digest == entry_digest(sent):
+            self._note_last_run(sent, current)
             return
         if current and not self._may_adopt(current):
             remedy = f"give it the tag {source_tag(self._source.name)}, or rename it"
@@ -163,12 +195,40 @@ class InventoryWriter(AuditedService[InventoryStore]):
             return
         if definition.ignored_fields:
             self.ignored_fields[key] = definition.ignored_fields
+        if (problem := sent.get("problem")) and not (
+            current and is_settled_by_user(current.monitor, current.state)
+        ):
+            self._warn(key, problem)
         for message in definition.warnings:
             self._warn(key, message)
-        if before is None:
-            self._create(definition)
+        if current is None:
+            current = self._create(self.names[key], definition)
         else:
-            await self._update(before, definition)
+            await self._update(current.monitor, definition)
+            current = replace(current, monitor=replace(current.monitor, spec=definition.spec))
+        self._note_last_run(sent, current)
+
+    def _note_last_run(self, sent: EntryIn, current: MonitorWithState) -> None:
+        try:
+            last = read_last_run(sent, self._now())
+        except InvalidInput as error:
+            self._warn(sent["key"], str(error))
+            return
+        if last and apply_last_run(current.monitor, current.state, last, self._now()):
+            self._last_runs[current.monitor.name] = last
+
+    async def _apply_last_runs(self) -> None:
+        def change(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate | None:
+            last = self._last_runs.get(monitor.name)
+            return apply_last_run(monitor, state, last, now) if last else None
+
+        after = None
+        while self._last_runs and (
+            after := await self._store.update_source_states(
+                self._source, change, after=after, now=self._now()
+            )
+        ):
+            pass
 
     def _may_adopt(self, current: MonitorWithState) -> bool:
         """Whether a monitor has the source's tag, or a report with the same key created it."""
@@ -177,8 +237,8 @@ class InventoryWriter(AuditedService[InventoryStore]):
             and current.state.defined_by == self._scope.actor.name
         )
 
-    def _create(self, definition: EntryDefinition) -> None:
-        now, name = self._now(), self.names[definition.entry.key]
+    def _create(self, name: str, definition: EntryDefinition) -> MonitorWithState:
+        now = self._now()
         monitor = Monitor(
             id=self._new_id(),
             namespace=self._source.namespace,
@@ -196,6 +256,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
         current = MonitorWithState(monitor=monitor, state=state)
         fields = masked_definition(audit_fields(current))
         self._new.append((current, self._audit_entry("create", monitor, None, fields)))
+        return current
 
     async def _update(self, before: Monitor, definition: EntryDefinition) -> None:
         entry = definition.entry
@@ -289,7 +350,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
     def _warn(self, key: str, message: str) -> None:
         if len(self._warnings) < MAX_WARNINGS:
             line = " ".join(message.split())[:MAX_WARNING]
-            self._warnings.append(EntryWarning(key=key, message=line))
+            self._warnings.append(EntryWarning(key=key[:MAX_KEY], message=line))
 
     def _audit_entry(self, action: str, monitor: Monitor, before: Json, after: Json) -> AuditEntry:
         subject = AuditSubject(type="monitor", id=monitor.id, name=monitor.name)

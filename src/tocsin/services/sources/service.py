@@ -3,6 +3,7 @@
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Protocol
 
 from msgspec.structs import replace
@@ -20,9 +21,12 @@ from tocsin.domain.errors import (
     NotFound,
 )
 from tocsin.domain.instant import MINUTE, SECOND, Millis
+from tocsin.domain.monitors.diagnosis import MAX_ERROR
 from tocsin.domain.resources.kinds import DocumentKind
+from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.domain.sources import contacts
-from tocsin.domain.sources.model import DEFAULT_INTERVAL, Source
+from tocsin.domain.sources.environments import record_environment
+from tocsin.domain.sources.model import DEFAULT_INTERVAL, AdapterError, Source
 from tocsin.domain.sources.names import SOURCE_PATTERN, monitor_name, source_tag
 from tocsin.domain.value import Json
 from tocsin.services.access.retired_keys import is_key_retired
@@ -32,6 +36,7 @@ from tocsin.services.common.scope import AuditedService
 from tocsin.services.common.upgrade_guard import require_format
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.jobs.dependencies import ParentFinder
+from tocsin.services.monitors.json_reports import sanitize_text
 from tocsin.services.sources.inventory import (
     InventoryStore,
     InventoryWriter,
@@ -117,6 +122,7 @@ class SourceService(AuditedService[_Store]):
         )
         if not self._is_visible(name):
             raise Forbidden(f"this key is limited to tags; use one that has {source_tag(name)}")
+        await require_format(self._store, DocumentKind.SOURCE, request)
         stored = await self._store.find_source(self._scope.namespace, name)
         known = stored or Source(
             namespace=self._scope.namespace,
@@ -124,26 +130,42 @@ class SourceService(AuditedService[_Store]):
             kind=request["kind"],
             owner=self._scope.actor.name,
             created_at=self._now(),
+            interval=interval,
         )
-        owner = await self._authorize(known)
-        if entries is None and digest is None:
-            now = self._now()
+        owner, now = await self._find_owner(known), self._now()
+        error, has_inventory = _read_error(request, now), entries is not None or digest is not None
+        note_environment = partial(
+            record_environment,
+            id_=request.get("environment") or "",
+            key=self._scope.actor.name,
+            now=now,
+            refused=owner is None,
+        )
+        if owner is None:
+            if has_inventory or error:
+                await self._change(name, note_environment)
+            raise _other_owner_error(name)
+        if not (has_inventory or error):
             leads = contacts.is_leading(
                 contacts.record_contact(known, instance, now), instance, now
             )
             return Contact(source=known, leading=leads, entries_needed=leads)
         if stored is None:
             await self._add(known)
-        now = self._now()
 
         def record(source: Source) -> Source:
             if source.owner not in {known.owner, owner}:
                 raise _other_owner_error(name)
-            source = contacts.record_contact(replace(source, owner=owner), instance, now)
+            source = note_environment(replace(source, owner=owner))
+            if not has_inventory:  # It must neither lead nor end a silence.
+                return replace(source, error=error)
+            source = contacts.record_contact(source, instance, now)
             if not contacts.is_leading(source, instance, now):
                 return source
             cursor = source.cursor if request.get("cursor") is None else request["cursor"]
-            source = replace(source, kind=request["kind"], interval=interval, cursor=cursor)
+            source = replace(
+                source, kind=request["kind"], interval=interval, cursor=cursor, error=error
+            )
             if entries is not None:
                 return contacts.begin_inventory(source)
             return (
@@ -158,13 +180,12 @@ class SourceService(AuditedService[_Store]):
             needed = leading and contacts.needs_entries(source, digest, now)
             names = {sent["key"]: monitor_name(name, sent["key"]) for sent in entries or ()}
             return Contact(source=source, leading=leading, entries_needed=needed, monitors=names)
-        return await self._apply(source, instance, entries, digest)
+        return await self._apply(source, request, entries)
 
-    async def _apply(
-        self, begun: Source, instance: str, entries: Sequence[EntryIn], digest: str | None
-    ) -> Contact:
-        writer = self._writer(begun)
-        inventory = await writer.apply(entries, digest)
+    async def _apply(self, begun: Source, request: SourceIn, entries: Sequence[EntryIn]) -> Contact:
+        writer, instance = self._writer(begun), request["instance"]
+        complete = bool(request.get("complete"))
+        inventory = await writer.apply(entries, request.get("digest"), complete=complete)
         now = self._now()
 
         def end(source: Source) -> Source:
@@ -190,17 +211,16 @@ class SourceService(AuditedService[_Store]):
             ],
         )
 
-    async def _authorize(self, source: Source) -> str:
-        """Return the source's owner after this request: the caller replaces a retired key."""
+    async def _find_owner(self, source: Source) -> str | None:
+        """Return the owner after this request, or ``None`` to refuse it."""
         caller = self._scope.actor.name
         if source.owner == caller or self._scope.grant.allows(Action.DEFINE):
             return source.owner
         if await is_key_retired(self._store, source.namespace, source.owner, self._now()):
             return caller
-        raise _other_owner_error(source.name)
+        return None
 
     async def _add(self, source: Source) -> None:
-        await require_format(self._store, DocumentKind.SOURCE, {})
         if len(await self._store.list_sources(source.namespace)) >= MAX_DOCUMENTS:
             raise CapacityExceeded(
                 f"the limit of {MAX_DOCUMENTS:,} sources is reached; delete some", limit="sources"
@@ -250,6 +270,11 @@ def _read_request(name: str, data: object) -> tuple[SourceIn, Millis]:
     if problems:
         raise InvalidInput(problems)
     return request, interval or DEFAULT_INTERVAL
+
+
+def _read_error(request: SourceIn, now: Millis) -> AdapterError | None:
+    line = " ".join(mask_credentials(sanitize_text(request.get("error") or "")).split())
+    return AdapterError(message=line[:MAX_ERROR], at=now) if line else None
 
 
 def _source_not_found(name: str) -> NotFound:

@@ -1,0 +1,59 @@
+"""What a scheduler reports between a run's start and its result: delays, obstacles and parts."""
+
+from msgspec.structs import replace
+
+from tocsin.domain.instant import DAY, Millis
+from tocsin.domain.monitors.diagnosis import describe_failure
+from tocsin.domain.monitors.start_end_pairing import find_run, replace_run
+from tocsin.domain.monitors.state import MonitorState, Report, Run
+
+MAX_DELAY: Millis = 7 * DAY
+"""How far all delays together can move a run's time limit."""
+
+MAX_PARTS = 1_000
+
+
+def postpone(run: Run, report: Report) -> Run:
+    """Record the delay that a report announces, if any."""
+    if report.resumes_in is None:
+        return run
+    at = min(report.happened_at + report.resumes_in, run.started_at + MAX_DELAY)
+    return replace(run, resumes_at=max(run.resumes_at, at))
+
+
+def record_obstacle(state: MonitorState, report: Report) -> MonitorState:
+    """Record why a run cannot start or go on."""
+    obstacle = describe_failure(report)[0]
+    if report.blocked and (run := find_run(state, report.run)):
+        since = run.blocked_at or report.happened_at
+        state = replace_run(state, run, replace(run, blocked_at=since, obstacle=obstacle or ""))
+    return replace(state, obstacle=obstacle)
+
+
+def end_part(state: MonitorState, report: Report) -> tuple[MonitorState, bool]:
+    """Record a part's success; also return whether that completes its run.
+
+    Parts run on different machines, so their reports arrive in any order, and may be repeated.
+    """
+    run, early = find_run(state, report.run), dict(state.early_parts)
+    if run is None and report.run in state.ended:  # Another part has failed.
+        return state, False
+    if report.part:
+        early[report.part] = report.new_parts
+    is_complete = False
+    if run is not None:
+        unchecked = list(run.parts or (() if report.part else report.new_parts))
+        is_awaited, unfinished = bool(unchecked), []
+        while unchecked:
+            if (part := unchecked.pop()) in early:
+                unchecked += early.pop(part)
+            else:
+                unfinished.append(part)
+        after = replace(
+            postpone(run, report), parts=tuple(unfinished[:MAX_PARTS]), seen_at=report.at
+        )
+        state, is_complete = replace_run(state, run, after), is_awaited and not unfinished
+    size = len(early) + sum(map(len, early.values()))
+    while size > 2 * MAX_PARTS:
+        size -= 1 + len(early.pop(next(iter(early))))
+    return replace(state, early_parts=early), is_complete

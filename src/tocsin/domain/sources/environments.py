@@ -1,0 +1,51 @@
+"""Several deployments under one source name, of which one could hide the other's missed runs."""
+
+from msgspec.structs import replace
+
+from tocsin.domain.instant import Millis
+from tocsin.domain.sources.model import Environment, Source
+
+MAX_ENVIRONMENTS = 10
+
+MAX_OVERLAP = 20
+"""Intervals for which two may be in contact, as in a deploy that changes the key or the broker."""
+
+
+def record_environment(source: Source, id_: str, key: str, now: Millis, *, refused: bool) -> Source:
+    """Record that an environment's scheduler has been in contact."""
+    known = {(each.id, each.key): each for each in source.environments}
+    before = known.pop((id_, key), None)
+    since = before.since if before and source.is_recent(before.seen_at, now) else now
+    # Refused requests must not displace the owner's record.
+    alike = [each for each in known.values() if each.is_refused is refused]
+    others = [each for each in known.values() if each.is_refused is not refused]
+    seen = Environment(id=id_, key=key, since=since, seen_at=now, is_refused=refused)
+    return replace(source, environments=(*others, *alike[1 - MAX_ENVIRONMENTS :], seen))
+
+
+def is_refused(source: Source, environment: str) -> bool:
+    """Whether an environment's inventory was refused, so that its runs do not count either."""
+    return {each.is_refused for each in source.environments if each.id == environment} == {True}
+
+
+def describe_conflict(source: Source, now: Millis) -> str | None:
+    """Say how several environments use the source's name, if they do."""
+    live = [each for each in source.environments if source.is_recent(each.seen_at, now)]
+    if refused := sorted({each.key for each in live if each.is_refused}):
+        return (
+            f"A scheduler with the key {', '.join(refused)} also uses this name. It is not "
+            f"monitored, because the source belongs to the key {source.owner}"
+        )
+    is_shared = any(
+        min(first.seen_at, second.seen_at) - second.since > MAX_OVERLAP * source.interval
+        for first in live
+        for second in live
+        if first.since <= second.since
+        and (first.key != second.key or (first.id and second.id and first.id != second.id))
+    )
+    if is_shared:
+        return (
+            "Schedulers with different keys or brokers use this name, so the runs of one hide the "
+            "missed runs of another"
+        )
+    return None
