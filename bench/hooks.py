@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from statistics import median
+from uuid import uuid4
 
 from tests.support.process import KEY, wait_until
 
@@ -64,7 +65,7 @@ def _celery(client: Client) -> Iterator[Prepare]:
     from celery.concurrency.solo import TaskPool
     from celery.worker.request import Request
 
-    from tocsin.client.sources.celery_hooks import HEADER
+    from tocsin.client.sources.celery_marks import Mark
 
     app = Celery(broker="memory://")
     task = app.task(_empty, name="empty")
@@ -72,7 +73,10 @@ def _celery(client: Client) -> Iterator[Prepare]:
     pool = TaskPool(app=app)
 
     def prepare(watched: bool) -> Callable[[], object]:
-        task.apply_async(headers={HEADER: "celery:empty"} if watched else {})
+        headers = {"id": str(uuid4())}
+        if watched:
+            Mark(source="celery", key="empty", run=headers["id"], environment="a").write(headers)
+        task.apply_async(task_id=headers["id"], headers=headers)
         request = Request(channel.basic_get("celery", no_ack=True), app=app, task=task)
 
         def execute() -> None:

@@ -373,6 +373,7 @@ NEEDS: dict[str, Need] = {
         Pinned("kubectl", "kubectl", conda="kubernetes-client=1.34"),
         Pinned("kubernetes", "kube-apiserver", conda="kubernetes-server=1.34"),
         Pinned("python39", "python3.9", conda="python=3.9"),
+        Pinned("python310", "python3.10", conda="python=3.10"),
         Pinned("python311", "python3.11", conda="python=3.11"),
         Pinned("python314", "python3.14", conda="python=3.14"),
         Pinned("rabbitmq", "rabbitmq-server", conda="rabbitmq-server=4"),

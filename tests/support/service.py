@@ -82,7 +82,7 @@ def answering(
             self.end_headers()
             self.wfile.write(body)
 
-        do_GET = do_PATCH = do_POST  # noqa: N815  # as the standard library calls them
+        do_GET = do_PATCH = do_PUT = do_POST  # noqa: N815  # as the standard library calls them
 
         def log_message(self, *_: object) -> None:
             pass

@@ -8,7 +8,7 @@ from bisect import insort
 from collections.abc import Mapping
 from contextlib import AbstractContextManager, nullcontext, suppress
 from dataclasses import dataclass
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from typing import Any
 
 from ._sync.client import Client
@@ -78,12 +78,15 @@ class Report:
         except NotFound:
             self._send(client, self.definition)
         except Conflict as error:
-            if error.code != "conflict":  # With this code, the server has stored the report.
+            if error.code == "other_environment":
+                warn_once(server, f"runs are not reported: {error}")
+            elif error.code == "conflict":  # The server has stored the report.
+                warn_once(server, f"the server ignored the settings of the monitor {name}: {error}")
+            else:
                 raise
-            warn_once(server, f"the server ignored the settings of the monitor {name}: {error}")
 
     def _send(self, client: Client, definition: Mapping[str, Any] | None) -> None:
-        name, at = self.destination.monitor, datetime.fromtimestamp(self.at, UTC)
+        name, at = self.destination.monitor, datetime.fromtimestamp(self.at, timezone.utc)
         client.monitors.report(
             name, self.status, run=self.run, at=at, monitor=definition, **self.details
         )

@@ -6,9 +6,10 @@ import threading
 import time
 import traceback
 from contextlib import closing
-from typing import Any, Self
+from typing import Any
 
 import httpx
+from typing_extensions import Self
 
 from .definitions import plain, sanitize_text
 from .errors import Unreachable

@@ -1,11 +1,36 @@
 """The library's logger."""
 
 import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
 from functools import lru_cache
 
 from .state import claim_warning
 
 log = logging.getLogger("tocsin.client")
+
+
+_is_requesting = ContextVar("is_requesting", default=False)
+
+
+def _is_wanted(record: logging.LogRecord) -> bool:
+    return (
+        not _is_requesting.get() or record.levelno > logging.INFO or log.isEnabledFor(logging.DEBUG)
+    )
+
+
+logging.getLogger("httpx").addFilter(_is_wanted)
+
+
+@contextmanager
+def quiet_requests() -> Iterator[None]:
+    """Keep httpx's line for each request out of the application's log, unless it is debugging."""
+    token = _is_requesting.set(True)
+    try:
+        yield
+    finally:
+        _is_requesting.reset(token)
 
 
 @lru_cache(maxsize=1_000)

@@ -9,9 +9,14 @@ from datetime import date, datetime
 from typing import Any
 
 
+def parse_instant(text: str) -> datetime:
+    """Parse an API timestamp, whose ``Z`` Python 3.10 does not accept."""
+    return datetime.fromisoformat(text.replace("Z", "+00:00"))
+
+
 def instant(text: str | None) -> datetime | None:
     """Parse an optional API timestamp."""
-    return None if text is None else datetime.fromisoformat(text)
+    return None if text is None else parse_instant(text)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -35,7 +40,7 @@ class Attempt:
         response = data.get("response")
         return cls(
             number=data["number"],
-            started_at=datetime.fromisoformat(data["started_at"]),
+            started_at=parse_instant(data["started_at"]),
             duration_ms=data["duration_ms"],
             http_status=data.get("http_status"),
             error_kind=data.get("error_kind"),
@@ -86,7 +91,7 @@ class Execution:
             job_name=data["job_name"],
             state=data["state"],
             reason=data.get("reason"),
-            fire_time=datetime.fromisoformat(data["fire_time"]),
+            fire_time=parse_instant(data["fire_time"]),
             finished_at=instant(data.get("finished_at")),
             attempts=tuple(Attempt.of(one) for one in data.get("attempts") or ()),
             http_status=data.get("http_status"),
@@ -175,7 +180,7 @@ class BackfillPreview:
     @classmethod
     def of(cls, data: Mapping[str, Any]) -> "BackfillPreview":
         """Build a preview from its JSON object in an API response."""
-        periods = tuple(map(datetime.fromisoformat, data["periods"]))
+        periods = tuple(map(parse_instant, data["periods"]))
         return cls(
             total=data["total"], periods=periods, uncertain=data.get("uncertain", 0), data=data
         )
@@ -248,7 +253,7 @@ class Monitor:
             id=data["id"],
             name=data["name"],
             health=data["health"],
-            since=datetime.fromisoformat(data["since"]),
+            since=parse_instant(data["since"]),
             reason=data.get("reason"),
             error=data.get("error"),
             due_at=instant(data.get("due_at")),
@@ -330,7 +335,7 @@ class Incident:
             id=data["id"],
             number=data["number"],
             severity=data["severity"],
-            opened_at=datetime.fromisoformat(data["opened_at"]),
+            opened_at=parse_instant(data["opened_at"]),
             closed_at=instant(data["closed_at"]),
             acknowledged_by=data["acknowledged_by"],
             subjects=tuple(one["name"] for one in data["subjects"]),
@@ -354,7 +359,7 @@ class IncidentEvent:
     def of(cls, data: Mapping[str, Any]) -> "IncidentEvent":
         """Build an entry from its JSON object in an API response."""
         return cls(
-            at=datetime.fromisoformat(data["at"]),
+            at=parse_instant(data["at"]),
             kind=data["kind"],
             summary=data["summary"],
             by=data["by"],

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
+from .models import parse_instant
+
 
 @dataclass(frozen=True, kw_only=True)
 class Period:
@@ -33,8 +35,8 @@ class Period:
         names = ("trigger_id", "custom", "state", "reason", "description")
         return cls(
             **{name: data[name] for name in names},
-            fire_time=datetime.fromisoformat(data["fire_time"]),
-            nominal_time=datetime.fromisoformat(data["nominal_time"]),
+            fire_time=parse_instant(data["fire_time"]),
+            nominal_time=parse_instant(data["nominal_time"]),
             params=data["params"] or {},
             execution_ids=tuple(run["id"] for run in data["executions"]),
             data=data,
@@ -83,7 +85,7 @@ class PeriodGrid:
     def of(cls, data: Mapping[str, Any]) -> "PeriodGrid":
         """Build a grid from its JSON object in an API response."""
         return cls(
-            columns=tuple(datetime.fromisoformat(key["fire_time"]) for key in data["columns"]),
+            columns=tuple(parse_instant(key["fire_time"]) for key in data["columns"]),
             rows=tuple(map(GridRow.of, data["rows"])),
             more_jobs=data["more_jobs"],
             next_cursor=data["next_cursor"],

@@ -13,9 +13,12 @@ from collections.abc import Awaitable, Callable, Generator, Mapping, MutableSet,
 from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Protocol, Self, TypeAlias, overload
+from typing import Any, Protocol, TypeAlias, overload
+
+from typing_extensions import Self
 
 from .errors import BadSignature, Repeated
+from .models import parse_instant
 
 TOLERANCE = 300
 """Seconds by which the clocks of sender and receiver may differ."""
@@ -232,7 +235,7 @@ def _verify_signature(
 
 def _parse_time(text: str) -> datetime | None:
     with suppress(ValueError):
-        return datetime.fromisoformat(text)
+        return parse_instant(text)
     return None
 
 

@@ -11,7 +11,9 @@ from collections.abc import Awaitable, Callable, Mapping
 from concurrent.futures import Future, wait
 from contextlib import suppress
 from functools import partial, wraps
-from typing import Any, ParamSpec, TypeVar, Unpack, cast
+from typing import Any, ParamSpec, TypeVar, cast
+
+from typing_extensions import Unpack
 
 from ._sync.client import Client
 from .backlog import Destination, Report, backlog

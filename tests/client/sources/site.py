@@ -25,10 +25,12 @@ SCHEDULERS = {
 class Site:
     """Applications reach the node through ``proxy``, with a key that can only report."""
 
-    def __init__(self, home: Path, stack: ExitStack) -> None:
+    def __init__(self, home: Path, stack: ExitStack, **node_env: str) -> None:
         self.home, self._stack = home, stack
+        self.interpreter = sys.executable
         self.node = Tocsin(home, options=("--port", str(free_port())))
         stack.callback(self.node.close)
+        self.node.env |= node_env
         self.node.start()
         self.proxy = Proxy(self.node.port)
         stack.callback(self.proxy.close)
@@ -52,7 +54,7 @@ class Site:
         given = {"PYTHONPATH": str(APPLICATIONS), **self.env, **env}
         with (self.home / "application.log").open("ab") as log:
             process = subprocess.Popen(
-                [*die_together(), sys.executable, *words],
+                [*die_together(), self.interpreter, *words],
                 env=clean_environment({name: str(value) for name, value in given.items()}),
                 cwd=self.home,
                 stdout=log,
@@ -142,6 +144,16 @@ class Site:
             wait_until(lambda: len(self.alerts()) >= len(names), "alerts", timeout=timeout)
         assert sorted(alert["name"] for alert in self.alerts()) == wanted, self.log()
         return {alert["name"].removeprefix("shop."): alert for alert in self.alerts()}
+
+    def wait_for_causes(self, causes: dict[str, str], healthy: list[str]) -> None:
+        """Wait until some entries have alerted once with their causes, and the others are up."""
+        self.wait_for_health(**dict.fromkeys(causes, "down"), **dict.fromkeys(healthy, "up"))
+        wait_until(lambda: self.subjects().keys() >= causes.keys(), "all are in a message")
+        assert self.subjects().keys() == causes.keys()
+        for name, subject in self.subjects().items():
+            assert causes[name] in subject["error"]
+            history = self.node.get(f"/monitors/shop.{name}/transitions")["items"]
+            assert [change["health"] for change in history] == ["down"], name
 
     def assert_no_alert(self) -> None:
         """No message was sent, and no incident has one waiting."""

@@ -50,7 +50,7 @@ def test_a_killed_worker_process_alerts_once(site, kind):
 def test_a_worker_that_is_killed_whole_alerts_once(site):
     worker = site.worker()
     site.schedule("beat", "hangs", GRACE="10s")
-    site.wait_for_health(hangs="up")
+    wait_until(lambda: site.monitors().get("hangs", {}).get("runs"), "a run has started")
     site.kill(worker)
     # The run's limit is also the next run's deadline.
     assert site.wait_for_alerts("hangs")["hangs"]["trouble"] in {"overrun", "missed"}
@@ -62,12 +62,11 @@ def test_each_way_to_fail_in_celery_names_its_cause(site, pool):
     causes = {"exhausted": "still busy", "rejected": "malformed", "unknown": "is not registered"}
     if pool != "threads":  # That pool has no time limits.
         causes["overlong"] = "time limit of 1 s"
+    causes["exits"] = "exitcode 3" if pool == "prefork" else "SystemExit(3)"
+    causes["link_fails"] = "disk full"
     site.worker("--pool", pool)
     site.schedule("beat", " ".join(causes))
-    site.wait_for_health(**dict.fromkeys(causes, "down"))
-    wait_until(lambda: len(site.subjects()) == len(causes), "all are in a message")
-    for name, subject in site.subjects().items():
-        assert causes[name] in subject["error"]
+    site.wait_for_causes(causes, [])
 
 
 @exhaustive

@@ -1,6 +1,7 @@
 """An inventory is sent when the server lacks it, and no error reaches the scheduler."""
 
 import json
+import queue
 import threading
 from functools import partial
 
@@ -43,11 +44,23 @@ def test_a_lasting_error_is_logged_once(caplog):
     assert caplog.text.count("no such key") == 1
 
 
-def test_nothing_is_sent_if_the_entries_cannot_be_listed(caplog):
-    requests = []
-    assert sender_to(requests.append).tick(lambda: 1 / 0) > 0
-    assert requests == []
-    assert "cannot be listed: division by zero" in caplog.text
+def test_only_the_error_is_sent_if_the_entries_cannot_be_listed(caplog):
+    requests = queue.Queue()
+    assert sender_to(requests.put).tick(lambda: 1 / 0) > 0
+    body = json.loads(requests.get(timeout=WAIT_TIMEOUT).content)
+    assert body.keys().isdisjoint({"entries", "digest"})
+    assert "cannot be listed: division by zero" in body["error"]
+    assert body["error"] in caplog.text
+
+
+def test_only_the_applications_own_requests_are_in_its_log(caplog):
+    def respond(request):
+        return httpx.Response(200, json={"entries_needed": False, "warnings": []})
+
+    with caplog.at_level("INFO"), httpx.Client(transport=httpx.MockTransport(respond)) as own:
+        assert sender_to(respond).send(ENTRIES)
+        own.get("http://shop.test")
+    assert ["shop.test" in message for message in caplog.messages] == [True]
 
 
 def test_tick_returns_while_the_server_hangs_and_lists_once_per_interval():

@@ -31,6 +31,8 @@ def test_neither_library_is_imported_until_it_is_used():
     ("arguments", "message"),
     [
         ({"name": "My shop"}, "name: 'My shop' must have"),
+        ({"exclude": "a*"}, "must be a list of patterns"),
+        ({"follow_children": True}, "only Celery"),
         ({"interval": 0}, "interval: 0 must be from 1 to 600"),
         ({"cron": "0 2 * * *"}, "leave the schedule out"),
         ({"scheduler": "shop"}, "str is neither a Celery application"),

@@ -1,8 +1,9 @@
 """API operations on calendars."""
 
 from collections.abc import AsyncIterator
-from typing import Unpack
 from urllib.parse import quote
+
+from typing_extensions import Unpack
 
 from ..definitions import CalendarFields, plain
 from ..models import Calendar

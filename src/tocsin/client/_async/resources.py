@@ -4,9 +4,11 @@ import asyncio
 import socket
 import time
 from collections.abc import AsyncIterator, Mapping
-from datetime import UTC, date, datetime
-from typing import Any, Unpack
+from datetime import date, datetime, timezone
+from typing import Any
 from urllib.parse import quote
+
+from typing_extensions import Unpack
 
 from ..definitions import (
     Duration,
@@ -234,14 +236,19 @@ class AsyncMonitors:
                 "will_retry": will_retry or None,
             }
         )
+        return await self._send_report(name, body)
+
+    async def _send_report(self, name: str, body: Mapping[str, Any]) -> Monitor:
         path = _path("monitors", name, "reports")
         headers = {
             "Tocsin-Host": quote(socket.gethostname(), errors="replace"),
-            "Tocsin-Sent-At": datetime.now(UTC).isoformat(timespec="milliseconds"),
+            "Tocsin-Sent-At": datetime.now(timezone.utc).isoformat(timespec="milliseconds"),
         }
         # The server recognizes a repeated report by its run id, so it is safe to retry.
         return Monitor.of(
-            await self._transport.call("POST", path, body=body, headers=headers, once=bool(run))
+            await self._transport.call(
+                "POST", path, body=body, headers=headers, once=bool(body.get("run"))
+            )
         )
 
     async def pause(

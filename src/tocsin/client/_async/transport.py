@@ -13,7 +13,7 @@ import httpx
 from ..definitions import given, plain
 from ..errors import Unreachable, refusal
 from ..found import find_key, find_server
-from ..log import warn_once
+from ..log import quiet_requests, warn_once
 from ..tls import default_context
 
 if TYPE_CHECKING:
@@ -118,9 +118,10 @@ class AsyncTransport:
         for attempt in range(1, self.max_attempts + 1):
             last, delay = attempt == self.max_attempts, _backoff(attempt)
             try:
-                response = await self._http.request(
-                    method, url, content=content, params=query, headers=headers
-                )
+                with quiet_requests():
+                    response = await self._http.request(
+                        method, url, content=content, params=query, headers=headers
+                    )
             except httpx.RequestError as error:
                 maybe_done |= not isinstance(error, httpx.ConnectError | httpx.ConnectTimeout)
                 if last or not self.retry_unavailable or (maybe_done and not idempotent):

@@ -3,7 +3,9 @@
 import time
 from collections.abc import Mapping, Sequence
 from datetime import date
-from typing import Any, TypeAlias, TypedDict, Unpack
+from typing import Any, TypeAlias, TypedDict
+
+from typing_extensions import Unpack
 
 from ..definitions import given
 from ..models import Backfill, BackfillPreview

@@ -3,9 +3,11 @@
 import socket
 import time
 from collections.abc import Iterator, Mapping
-from datetime import UTC, date, datetime
-from typing import Any, Unpack
+from datetime import date, datetime, timezone
+from typing import Any
 from urllib.parse import quote
+
+from typing_extensions import Unpack
 
 from ..definitions import (
     Duration,
@@ -231,14 +233,19 @@ class Monitors:
                 "will_retry": will_retry or None,
             }
         )
+        return self._send_report(name, body)
+
+    def _send_report(self, name: str, body: Mapping[str, Any]) -> Monitor:
         path = _path("monitors", name, "reports")
         headers = {
             "Tocsin-Host": quote(socket.gethostname(), errors="replace"),
-            "Tocsin-Sent-At": datetime.now(UTC).isoformat(timespec="milliseconds"),
+            "Tocsin-Sent-At": datetime.now(timezone.utc).isoformat(timespec="milliseconds"),
         }
         # The server recognizes a repeated report by its run id, so it is safe to retry.
         return Monitor.of(
-            self._transport.call("POST", path, body=body, headers=headers, once=bool(run))
+            self._transport.call(
+                "POST", path, body=body, headers=headers, once=bool(body.get("run"))
+            )
         )
 
     def pause(self, ref: str, until: Instant | None = None, *, note: str | None = None) -> Monitor:

@@ -4,7 +4,7 @@ import math
 import re
 from collections import Counter
 from collections.abc import Sequence
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta, timezone
 from functools import partial
 from typing import Any
 
@@ -19,7 +19,7 @@ from apscheduler.triggers.interval import IntervalTrigger
 from .inventory import Entry
 from .schedules import Schedule, build_entry, every, listed, oncalendar
 
-_MONDAY = datetime(2024, 1, 1, tzinfo=UTC)
+_MONDAY = datetime(2024, 1, 1, tzinfo=timezone.utc)
 """The first day of a year, of a month with 31 days, and of a week."""
 
 _RANGES = {
@@ -59,7 +59,7 @@ def build_job_entry(job: Any, key: str) -> Entry:
 
 def _translate_job(job: Any) -> Schedule | None:
     """Return no schedule while the trigger has not begun, or the next run is postponed."""
-    trigger, now = job.trigger, datetime.now(UTC)
+    trigger, now = job.trigger, datetime.now(timezone.utc)
     schedule = translate(trigger)
     if isinstance(trigger, IntervalTrigger):
         latest = now + trigger.interval + timedelta(seconds=trigger.jitter or 0)

@@ -1,7 +1,7 @@
 """APScheduler 3 as a source."""
 
 import time
-from datetime import UTC, datetime
+from datetime import datetime, timezone
 from traceback import format_tb
 from typing import Any
 from weakref import WeakSet
@@ -26,6 +26,7 @@ class APSchedulerHooks:
 
     def __init__(self, scheduler: Any, source: Source) -> None:
         self._scheduler, self._source = scheduler, source
+        self._environment = source.identify_environment()
         self._keys: dict[str, str] = {}
         self._runs: dict[tuple[str, datetime], Run] = {}
         self._executors: WeakSet[Any] = WeakSet()
@@ -34,7 +35,7 @@ class APSchedulerHooks:
         """Hook into the scheduler's loop, which may be running."""
         scheduler = self._scheduler
         process_jobs = scheduler._process_jobs
-        send_inventory = self._source.start("apscheduler", self._list_entries)
+        send_inventory = self._source.start("apscheduler", self._environment, self._list_entries)
 
         def process_and_send() -> Any:
             with errors_logged():
@@ -102,12 +103,18 @@ class APSchedulerHooks:
             return {}
         if job.id not in self._keys:
             self._list_jobs()
-        moments = [run_time.astimezone(UTC) for run_time in run_times]
-        key = self._keys[job.id]
-        return {(job.id, moment): self._source.run(key, moment.isoformat()) for moment in moments}
+        moments = [run_time.astimezone(timezone.utc) for run_time in run_times]
+        if not self._source.includes(key := self._keys[job.id]):
+            return {}
+        return {
+            (job.id, moment): self._source.run(key, moment.isoformat(), self._environment)
+            for moment in moments
+        }
 
     def _on_end(self, event: Any) -> None:
-        run = self._runs.pop((event.job_id, event.scheduled_run_time.astimezone(UTC)), None)
+        run = self._runs.pop(
+            (event.job_id, event.scheduled_run_time.astimezone(timezone.utc)), None
+        )
         if run is None:
             return
         if event.code == EVENT_JOB_EXECUTED:

@@ -1,13 +1,15 @@
 """The inventory of Celery beat, with its own scheduler, django-celery-beat or RedBeat."""
 
-from collections.abc import Iterator
-from datetime import UTC, datetime, timedelta, tzinfo
+import math
+from collections.abc import Callable, Iterator, Mapping
+from datetime import datetime, timedelta, timezone, tzinfo
 from functools import lru_cache, partial
 from typing import Any
 
 from celery.schedules import maybe_schedule
 
 from .inventory import Entry
+from .runs import short_hash
 from .schedules import Schedule, build_entry, every, listed, oncalendar
 
 HOUR = timedelta(hours=1)
@@ -22,15 +24,36 @@ def list_entries(scheduler: Any) -> list[Entry]:
         stored = _list_redbeat(scheduler)
     else:
         stored = (
-            build_entry(entry.name, partial(translate, entry.schedule), enabled=True)
+            _build(scheduler.app, entry.name, vars(entry), partial(translate, entry.schedule))
             for entry in scheduler.schedule.values()
         )
     entries = {entry["key"]: entry for entry in stored}
-    for key, fields in scheduler.app.conf.beat_schedule.items():
-        if key not in entries:
+    for name, fields in scheduler.app.conf.beat_schedule.items():
+        if (key := entry_key(name, fields.get("task"))) not in entries:
             configured = partial(_translate_configured, fields, scheduler.app)
-            entries[key] = build_entry(key, configured, enabled=fields.get("enabled", True))
+            entries[key] = _build(scheduler.app, name, fields, configured)
     return list(entries.values())
+
+
+def entry_key(name: str, task: str | None) -> str:
+    """Return an entry's key. Celery names an unnamed one by its arguments, which may be secret."""
+    has_arguments = name.startswith(f"{task}(") and name != f"{task}()"
+    return f"{task} #{short_hash(name)}" if has_arguments else name
+
+
+def _build(
+    app: Any, name: str, fields: Mapping[str, Any], schedule: Callable[[], Schedule | None]
+) -> Entry:
+    key, options = entry_key(name, fields.get("task")), fields.get("options") or {}
+    entry = dict(build_entry(key, schedule, enabled=fields.get("enabled", True)))
+    if key != name:
+        entry["former_hash"] = short_hash(name)
+    expires = options.get("expires") or getattr(app.tasks.get(fields.get("task")), "expires", None)
+    # Both count from the sending. A date is no limit for each run.
+    limits = [each for each in (expires, options.get("countdown")) if isinstance(each, int | float)]
+    if 0 < (wait := max(limits, default=0)) < math.inf:
+        entry["max_wait"] = f"{math.ceil(wait)}s"
+    return entry
 
 
 def is_one_off(entry: Any) -> bool:
@@ -73,7 +96,7 @@ def _find_last_setback(zone: tzinfo, hours_since_epoch: int) -> datetime | None:
     def offset(moment: datetime) -> timedelta:
         return moment.astimezone(zone).utcoffset() or timedelta()
 
-    moment = datetime.fromtimestamp(hours_since_epoch * 3_600, UTC)
+    moment = datetime.fromtimestamp(hours_since_epoch * 3_600, timezone.utc)
     for step, count in ((24 * HOUR, 366), (HOUR, 24)):
         earlier = (moment - number * step for number in range(count))
         if not (found := next((at for at in earlier if offset(at - step) > offset(at)), None)):
@@ -89,9 +112,16 @@ def _translate_configured(fields: Any, app: Any) -> Schedule:
 def _list_django(scheduler: Any) -> Iterator[Entry]:
     # `scheduler.schedule` omits entries that are disabled or not due within hours.
     rows = scheduler.Model.objects.filter(one_off=False)
-    for row in rows.select_related("interval", "crontab", "solar"):
-        enabled = row.enabled and (row.expires is None or _is_future(row.expires))
-        yield build_entry(row.name, partial(_translate_row, row), enabled=enabled)
+    # A subclass may have a model of its own, with fewer fields, or text in place of relations.
+    relations = {field.name for field in scheduler.Model._meta.fields if field.is_relation}
+    for row in rows.select_related(*relations & {"interval", "crontab", "solar"}):
+        ends_at = getattr(row, "expires", None)
+        fields = {
+            "task": row.task,
+            "enabled": row.enabled and (ends_at is None or _is_future(ends_at)),
+            "options": {"expires": getattr(row, "expire_seconds", None)},
+        }
+        yield _build(scheduler.app, row.name, fields, partial(_translate_row, row))
 
 
 def _translate_row(row: Any) -> Schedule | None:
@@ -99,7 +129,7 @@ def _translate_row(row: Any) -> Schedule | None:
 
 
 def _is_future(moment: datetime) -> bool:
-    return moment.replace(tzinfo=moment.tzinfo or UTC) > datetime.now(UTC)
+    return moment.replace(tzinfo=moment.tzinfo or timezone.utc) > datetime.now(timezone.utc)
 
 
 def _translate_stored(fields: Any, app: Any) -> Schedule:
@@ -118,4 +148,4 @@ def _list_redbeat(scheduler: Any) -> Iterator[Entry]:
     for definition in filter(None, definitions):
         fields = scheduler.Entry.decode_definition(definition)
         stored = partial(_translate_stored, fields, scheduler.app)
-        yield build_entry(fields["name"], stored, enabled=fields.get("enabled", True))
+        yield _build(scheduler.app, fields["name"], fields, stored)

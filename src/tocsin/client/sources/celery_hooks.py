@@ -1,6 +1,7 @@
 """Celery as a source: beat sends the inventory and marks its messages, and workers report them."""
 
 import uuid
+from collections import deque
 from collections.abc import Callable
 from contextvars import ContextVar
 from functools import partial
@@ -9,12 +10,15 @@ from typing import Any
 from celery import signals
 from celery.exceptions import Ignore, Reject, Retry, Terminated, TimeLimitExceeded, WorkerLostError
 
-from .celery_entries import is_one_off, list_entries
-from .runs import Run, errors_logged
+from . import celery_tracing
+from .celery_entries import entry_key, is_one_off, list_entries
+from .celery_marks import ENTRY_HEADER, Mark
+from .celery_tracing import Effects
+from .runs import Run, describe_error, errors_logged
 from .source import Source
 
-HEADER = "tocsin_entry"
-"""The message header with ``SOURCE:KEY``. Celery keeps it in retries."""
+UNLIMITED_RETRIES = 3
+"""How many delays move the deadline of a task that may retry for ever."""
 
 _sending: ContextVar[Any] = ContextVar("sending", default=None)
 
@@ -26,39 +30,50 @@ class CeleryHooks:
     would lose their backlog.
     """
 
-    def __init__(self, app: Any, source: Source) -> None:
-        self._app, self._source = app, source
+    def __init__(self, app: Any, source: Source, *, follow_children: bool = False) -> None:
+        self._app, self._source, self._follow_children = app, source, follow_children
+        self._environment = ""
+        self._failed_runs: deque[str] = deque(maxlen=100)
 
     def install(self) -> None:
         """Connect the receivers, once for each source."""
         for signal, receiver in (
             (signals.beat_init, self._on_beat_init),
+            (signals.worker_process_init, self._on_process_init),
             (signals.task_received, self._on_received),
             (signals.task_revoked, self._on_revoked),
             (signals.task_unknown, self._on_unknown),
         ):
             signal.connect(receiver, weak=False, dispatch_uid=f"tocsin:{self._source.name}")
+        signals.before_task_publish.connect(celery_tracing.on_publish, weak=False)
 
     def _on_beat_init(self, sender: Any, **_: Any) -> None:
         if sender.app != self._app:
             return
         scheduler = sender.scheduler
         tick, apply_async = scheduler.tick, scheduler.apply_async
-        send_inventory = self._source.start("celery", partial(list_entries, scheduler))
+        conf = self._app.conf
+        broker = f"{conf.broker_write_url} {conf.task_default_queue}"
+        self._environment = self._source.identify_environment(broker)
+        send_inventory = self._source.start(
+            "celery", self._environment, partial(list_entries, scheduler)
+        )
 
         def tick_and_send(*args: Any, **kwargs: Any) -> Any:
+            send_inventory()  # The server must know this environment before its first run.
             wait = tick(*args, **kwargs)
             return min(wait or 0, send_inventory())
 
         def apply_marked(entry: Any, *args: Any, **kwargs: Any) -> Any:
-            if is_one_off(entry):
+            key = entry_key(entry.name, entry.task)
+            if is_one_off(entry) or not self._source.includes(key):
                 return apply_async(entry, *args, **kwargs)
             token = _sending.set(entry)
             try:
                 return apply_async(entry, *args, **kwargs)
             except Exception as error:
                 with errors_logged():
-                    self._source.run(entry.name, str(uuid.uuid4())).fail(error)
+                    self._source.run(key, str(uuid.uuid4()), self._environment).fail(error)
                 raise
             finally:
                 _sending.reset(token)
@@ -69,59 +84,124 @@ class CeleryHooks:
     def _on_publish(self, sender: str, headers: Any, routing_key: str, **_: Any) -> None:
         # The entry's own options are no place for the header, because schedulers store them.
         entry = _sending.get()
-        if entry is not None and entry.task == sender:
-            headers[HEADER] = f"{self._source.name}:{entry.name}"
-            if run := self._find_run(headers):
-                run.explain_wait(f"Waiting for a worker of the queue {routing_key}")
+        if entry is None or entry.task != sender or not headers.get("id"):
+            return
+        headers[ENTRY_HEADER] = f"{self._source.name}:{entry.name}"
+        mark = Mark(
+            source=self._source.name,
+            key=entry_key(entry.name, entry.task),
+            run=headers["id"],
+            environment=self._environment,
+            follow_children=self._follow_children,
+        )
+        mark.write(headers)
+        reason = f"Waiting for a worker of the queue {routing_key}"
+        if limit := getattr(self._app.tasks.get(sender), "rate_limit", None):
+            reason = f"Waiting behind its rate limit of {limit}, in the queue {routing_key}"
+        self._run(mark).explain_wait(reason)
 
-    def _find_run(self, headers: Any) -> Run | None:
-        source, _, key = str(headers.get(HEADER)).partition(":")
-        if source == self._source.name and key and headers.get("id"):
-            return self._source.run(key, headers.get("id"))
-        return None
+    def _find_mark(self, headers: Any) -> Mark | None:
+        mark = Mark.read(headers)
+        return mark if mark and mark.source == self._source.name else None
+
+    def _run(self, mark: Mark) -> Run:
+        return self._source.run(mark.key, mark.run, mark.environment, mark.part)
+
+    def _on_process_init(self, **_: Any) -> None:
+        for task in self._app.tasks.values():
+            celery_tracing.trace(task)
 
     def _on_received(self, request: Any, **_: Any) -> None:
-        if run := self._find_run(request.request_dict):
-            _follow(request, run)
+        if mark := self._find_mark(request.request_dict):
+            celery_tracing.trace(request.task)  # For the pools that run it in this process.
+            self._follow(request, mark)
 
-    def _on_revoked(self, request: Any, terminated: bool, expired: bool, **_: Any) -> None:
-        if run := self._find_run(request):
+    def _on_revoked(
+        self, sender: Any, request: Any, terminated: bool, expired: bool, **_: Any
+    ) -> None:
+        if mark := self._find_mark(request):
             cause = "The task expired in its queue" if expired else "The task was revoked"
-            # If it never started, its deadline decides.
-            (run.fail if terminated or request.retries else run.explain_wait)(cause)
+            if expired and sender.rate_limit:
+                cause += f", behind its rate limit of {sender.rate_limit}"
+            if terminated or request.retries or mark.part:
+                self._fail(self._run(mark), mark, sender.name, cause)
+            else:  # It never started, so its deadline decides.
+                self._run(mark).explain_wait(cause)
 
     def _on_unknown(self, name: str, message: Any, **_: Any) -> None:
-        if run := self._find_run(message.headers or {}):
-            run.fail(f"The worker discarded the task, because {name} is not registered")
+        if mark := self._find_mark(message.headers or {}):
+            cause = f"The worker discarded the task, because {name} is not registered"
+            self._fail(self._run(mark), mark, name, cause)
+
+    def _fail(self, run: Run, mark: Mark, task: str, cause: str, traceback: str = "") -> None:
+        if not mark.part:
+            run.fail(cause, traceback)
+        elif mark.run not in self._failed_runs:  # Thousands of children may fail alike.
+            self._failed_runs.append(mark.run)
+            run.fail(f"{cause} (in {task})", traceback)
+
+    def _follow(self, request: Any, mark: Mark) -> None:
+        """Report what the pool tells a request, through the methods that one may override."""
+        run, effects = self._run(mark), Effects()
+        fail = partial(self._fail, run, mark, request.task.name)
+
+        def succeed() -> None:
+            if mark.awaits:
+                run.succeed(effects.new_parts, effects.parts_delay)
+
+        def on_accepted(*_: Any, **__: Any) -> None:
+            if not mark.part:
+                run.start()
+
+        def on_success(result: Any, **_: Any) -> None:
+            nonlocal effects
+            if hasattr(result, "exception"):  # `sys.exit` in a thread, on which Celery fails too.
+                fail(describe_error(_unwrap(result)), result.traceback or "")
+                return
+            has_failed, _value, runtime = result
+            effects = getattr(runtime, "effects", effects)
+            if not has_failed:  # Otherwise Celery calls `on_failure`.
+                succeed()
+
+        def on_timeout(soft: bool, timeout: float) -> None:
+            if not soft:
+                fail(f"The task exceeded its time limit of {timeout:g} s")
+
+        def on_failure(exc_info: Any, *_: Any, return_ok: bool = False, **__: Any) -> None:
+            error, traceback = _unwrap(exc_info), exc_info.traceback or ""
+            if isinstance(error, TimeLimitExceeded) and not return_ok:
+                return  # The pool raised it, and calls `on_timeout` next.
+            if isinstance(error, Ignore) and effects.failure:
+                fail(effects.failure)
+            elif isinstance(error, Ignore):
+                succeed()
+            elif _will_retry(request.task, error):
+                retries = request.request_dict.get("retries") or 0
+                is_bounded = effects.has_retry_limit or retries < UNLIMITED_RETRIES
+                delay = effects.retry_delay if is_bounded else None
+                if not mark.part or (mark.awaits and delay):
+                    run.fail(error, traceback, will_retry=True, delay=delay)
+            elif not isinstance(error, Terminated):  # `task_revoked` reports that.
+                fail(describe_error(error), traceback)
+
+        for hook in (on_accepted, on_success, on_timeout, on_failure):
+            original = getattr(request, hook.__name__)
+            if hook is on_success:
+                original = partial(_call_without_effects, original)
+            setattr(request, hook.__name__, partial(_call_both, hook, original))
 
 
-def _follow(request: Any, run: Run) -> None:
-    """Report what the pool tells a request, through the methods that Celery lets one override."""
+def _unwrap(exc_info: Any) -> Any:
+    """Return the exception, without billiard's wrapper for pickling."""
+    error = exc_info.exception
+    return error.exc if type(error).__name__ == "ExceptionWithTraceback" else error
 
-    def on_accepted(*_: Any, **__: Any) -> None:
-        run.start()
 
-    def on_success(failed__retval__runtime: Any, **_: Any) -> None:
-        if not failed__retval__runtime[0]:  # Otherwise Celery calls `on_failure`.
-            run.succeed()
-
-    def on_timeout(soft: bool, timeout: float) -> None:
-        if not soft:
-            run.fail(f"The task exceeded its time limit of {timeout:g} s")
-
-    def on_failure(exc_info: Any, *_: Any, return_ok: bool = False, **__: Any) -> None:
-        error = exc_info.exception
-        if type(error).__name__ == "ExceptionWithTraceback":  # billiard's wrapper for pickling
-            error = error.exc
-        if isinstance(error, TimeLimitExceeded) and not return_ok:
-            return  # The pool raised it, and calls `on_timeout` next.
-        if isinstance(error, Ignore):
-            run.succeed()
-        elif not isinstance(error, Terminated):  # `task_revoked` reports that.
-            run.fail(error, exc_info.traceback or "", will_retry=_will_retry(request.task, error))
-
-    for hook in (on_accepted, on_success, on_timeout, on_failure):
-        setattr(request, hook.__name__, partial(_call_both, hook, getattr(request, hook.__name__)))
+def _call_without_effects(on_success: Callable[..., Any], result: Any, **kwargs: Any) -> Any:
+    """Give Celery a plain number, because it sends the duration to other programs in an event."""
+    if isinstance(result, tuple) and isinstance(result[2], celery_tracing.Runtime):
+        result = (*result[:2], float(result[2]))
+    return on_success(result, **kwargs)
 
 
 def _will_retry(task: Any, error: object) -> bool:

@@ -6,19 +6,28 @@ import threading
 import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from fnmatch import fnmatchcase
 from functools import partial
 from typing import Any
 from urllib.parse import quote
 
+from ..definitions import sanitize_text
 from ..log import log
+from .compatibility import is_invalid, older_inventory
 
 Entry = Mapping[str, Any]
 
 DEFAULT_INTERVAL = 15.0
 
 
+def is_excluded(key: str, patterns: Sequence[str]) -> bool:
+    """Whether a user has excluded an entry, by its key or by a pattern such as ``test.*``."""
+    return any(key == pattern or fnmatchcase(key, pattern) for pattern in patterns)
+
+
 class InventorySender:
-    """One instance of a source. Its problems are logged when they change."""
+    """One instance of a source. Its problems are sent, and logged when they change."""
 
     def __init__(
         self,
@@ -27,6 +36,7 @@ class InventorySender:
         kind: str,
         *,
         interval: float = DEFAULT_INTERVAL,
+        environment: str | None = None,
         warn: Callable[[str], None] = log.warning,
     ) -> None:
         """``put`` sends a body to a path below ``/api/v1``, and returns the response's JSON."""
@@ -37,6 +47,7 @@ class InventorySender:
             "instance": str(uuid.uuid4()),
             "interval": f"{round(interval * 1_000)}ms",
         }
+        self._environment = environment
         self._due_at = time.monotonic()
         self._thread: threading.Thread | None = None
         self._logged: set[str] = set()
@@ -51,12 +62,13 @@ class InventorySender:
             self._due_at = now + self._interval
             if self._thread is None or not self._thread.is_alive():
                 try:
-                    self._thread = threading.Thread(
-                        target=self.send, args=(list_entries(),), name="tocsin-source", daemon=True
-                    )
+                    send: Callable[[], object] = partial(self.send, list_entries())
+                except Exception as error:  # noqa: BLE001  # whatever the scheduler's store raises
+                    cause = f"{error} ({type(error).__name__})"
+                    send = partial(self.send_error, f"its entries cannot be listed: {cause}")
+                self._thread = threading.Thread(target=send, name="tocsin-source", daemon=True)
+                with suppress(RuntimeError):  # The process exits, or is out of threads.
                     self._thread.start()
-                except Exception as error:  # noqa: BLE001  # silence holds the deadlines
-                    self.log_problems([f"its entries cannot be listed: {error}"])
         return self._due_at - now
 
     def read_cursor(self) -> str | None:
@@ -64,21 +76,52 @@ class InventorySender:
         cursor: str | None = self._put(self._envelope)["cursor"]
         return cursor
 
-    def send(self, entries: Sequence[Entry], cursor: str | None = None) -> bool:
-        """Send the entries' digest, and the entries if the server lacks them; return success."""
+    def send(
+        self, entries: Sequence[Entry], cursor: str | None = None, trouble: str | None = None
+    ) -> bool:
+        """Send the entries' digest, and the entries if the server lacks them; return success.
+
+        ``trouble`` is a fault of the adapter that does not affect the list of entries.
+        """
         try:
             ordered = sorted(entries, key=lambda entry: entry["key"])
             digest = hashlib.sha256(json.dumps(ordered, sort_keys=True, default=str).encode())
-            body = {**self._envelope, "digest": digest.hexdigest(), "cursor": cursor}
-            response = self._put(body)
+            body: dict[str, Any] = {
+                **self._envelope,
+                "digest": digest.hexdigest(),
+                "cursor": cursor,
+            }
+            body |= {"complete": True, "environment": self._environment, "error": trouble}
+            response = self._put_inventory(body)
             if response["entries_needed"]:
-                response = self._put({**body, "entries": ordered})
+                response = self._put_inventory({**body, "entries": ordered})
             problems = [f"{found['key']}: {found['message']}" for found in response["warnings"]]
         except Exception as error:  # noqa: BLE001  # the next interval tries again
-            self.log_problems([f"its inventory was not sent, and will be retried: {error}"])
+            problem = f"its inventory was not sent, and will be retried: {error}"
+            if getattr(error, "status", None) in {413, 422} or isinstance(
+                error, TypeError | ValueError
+            ):
+                self.send_error(problem)
+            else:
+                self.log_problems([problem])
             return False
-        self.log_problems(problems)
+        self.log_problems([*problems, trouble] if trouble else problems)
         return True
+
+    def send_error(self, message: str) -> None:
+        """Report why there is no inventory. The source stays silent, which holds its deadlines."""
+        self.log_problems([message])
+        error = sanitize_text(message)[:2_000]
+        with suppress(Exception):  # The next interval tries again.
+            self._put({**self._envelope, "environment": self._environment, "error": error})
+
+    def _put_inventory(self, body: Mapping[str, Any]) -> Any:
+        try:
+            return self._put(body)
+        except Exception as error:
+            if not is_invalid(error):
+                raise
+        return self._put(older_inventory(body))
 
     def log_problems(self, problems: Sequence[str]) -> None:
         """Log those of the current problems that are new."""

@@ -1,16 +1,25 @@
 """Reports of a source's runs, which the backlog's thread delivers."""
 
 import hashlib
+import math
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
+from datetime import datetime, timezone
 from typing import Any
 
 from .._sync.client import Client
 from ..backlog import Destination, Report, backlog
-from ..definitions import sanitize_text
+from ..definitions import given, sanitize_text
+from ..errors import Invalid
 from ..log import log
+from .compatibility import older_report
+
+
+def short_hash(text: str) -> str:
+    """Return the hash that ends the name of a monitor whose key had to be changed."""
+    return hashlib.sha256(text.encode("utf-8", "replace")).hexdigest()[:8]
 
 
 def monitor_name(source: str, key: str) -> str:
@@ -18,8 +27,13 @@ def monitor_name(source: str, key: str) -> str:
     if re.fullmatch(r"[a-z0-9]([a-z0-9._-]*[a-z0-9])?", key) and len(source) + len(key) < 100:
         return f"{source}.{key}"
     words = re.sub(r"[^a-z0-9._]+", "-", key.lower())[:48].strip("-._")
-    digest = hashlib.sha256(key.encode("utf-8", "replace")).hexdigest()[:8]
+    digest = short_hash(key)
     return f"{source}.{words}-{digest}" if words else f"{source}.{digest}"
+
+
+def describe_error(error: BaseException) -> str:
+    """Return an exception's type and message."""
+    return f"{type(error).__name__}: {error}".removesuffix(": ")
 
 
 @contextmanager
@@ -31,10 +45,26 @@ def errors_logged() -> Iterator[None]:
         log.warning("a run was not reported to Tocsin", exc_info=True)
 
 
-class Run:
-    """One run of an entry. Its methods only queue a report."""
+class _AdapterReport(Report):
+    """A report whose details are fields of the request."""
 
-    def __init__(self, client: Client, source: str, key: str, run_id: str) -> None:
+    def _send(self, client: Client, definition: Mapping[str, Any] | None) -> None:
+        name, at = self.destination.monitor, datetime.fromtimestamp(self.at, timezone.utc)
+        body = {"status": self.status, "run": self.run, "at": at, "monitor": definition}
+        body = given({**body, **self.details})
+        try:
+            client.monitors._send_report(name, body)
+        except Invalid:
+            client.monitors._send_report(name, older_report(body))
+
+
+class Run:
+    """One run of an entry, or a later part of one. Its methods only queue a report."""
+
+    def __init__(
+        self, client: Client, source: str, key: str, run_id: str, *, environment: str, part: str
+    ) -> None:
+        self._context = {"environment": environment or None, "part": part or None}
         self._destination = Destination(monitor=monitor_name(source, key), client=client)
         # With the tag, a run that precedes the inventory creates a monitor that the source adopts.
         self._definition = {"tags": [f"source:{source}"]}
@@ -49,32 +79,38 @@ class Run:
         """Report why the run has not started, which an alert for a missed run then shows."""
         self._queue("log", error=sanitize_text(reason))
 
-    def succeed(self) -> None:
-        """Report a success, unless the run has a result."""
-        self._end("succeeded")
+    def succeed(self, new_parts: Sequence[str] = (), delay: float | None = None) -> None:
+        """Report a success, unless it has a result. New parts begin within ``delay`` seconds."""
+        self._end("succeeded", delay if new_parts else None, new_parts=list(new_parts) or None)
 
     def fail(
-        self, cause: BaseException | str, traceback: str = "", *, will_retry: bool = False
+        self,
+        cause: BaseException | str,
+        traceback: str = "",
+        *,
+        will_retry: bool = False,
+        delay: float | None = None,
     ) -> None:
         """Report the failure of the run or of an attempt, unless it has a result."""
         if isinstance(cause, BaseException):
-            cause = f"{type(cause).__name__}: {cause}".removesuffix(": ")
+            cause = describe_error(cause)
         message = sanitize_text(traceback)[-100_000:] or None
         error = sanitize_text(cause)[:1_000]
-        self._end("failed", error=error, message=message, will_retry=will_retry)
+        self._end("failed", delay, error=error, message=message, will_retry=will_retry or None)
 
-    def _end(self, status: str, **details: Any) -> None:
+    def _end(self, status: str, delay: float | None, **details: Any) -> None:
         if not self._has_ended:
             self._has_ended = True
-            self._queue(status, **details)
+            resumes_in = None if delay is None else f"{math.ceil(delay)}s"
+            self._queue(status, resumes_in=resumes_in, **details)
 
     def _queue(self, status: str, at: float | None = None, **details: Any) -> None:
-        report = Report(
+        report = _AdapterReport(
             destination=self._destination,
             definition=self._definition,
             run=self._id,
             status=status,
             at=at or time.time(),
-            details=details,
+            details=self._context | details,
         )
         backlog.add(report)

@@ -6,8 +6,8 @@ from functools import partial
 from typing import Any
 
 from .._sync.client import Client
-from .inventory import Entry, InventorySender
-from .runs import Run
+from .inventory import Entry, InventorySender, is_excluded
+from .runs import Run, short_hash
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -19,13 +19,32 @@ class Source:
     interval: float
     fields: Mapping[str, Any]
     """Monitor fields for all entries."""
+    exclude: Sequence[str] = ()
 
-    def start(self, kind: str, list_entries: Callable[[], Sequence[Entry]]) -> Callable[[], float]:
+    def includes(self, key: str) -> bool:
+        """Whether an entry is monitored."""
+        return not is_excluded(key, self.exclude)
+
+    def identify_environment(self, broker: str = "") -> str:
+        """Return what distinguishes this deployment's scheduler from another with the same code."""
+        return short_hash(f"{self.client._transport._headers.get('Authorization')} {broker}")
+
+    def start(
+        self, kind: str, environment: str, list_entries: Callable[[], Sequence[Entry]]
+    ) -> Callable[[], float]:
         """Begin an instance; return its ``InventorySender.tick``."""
-        put = partial(self.client.request, "PUT")
-        sender = InventorySender(put, self.name, kind, interval=self.interval)
-        return partial(sender.tick, lambda: [{**self.fields, **entry} for entry in list_entries()])
 
-    def run(self, key: str, run_id: str) -> Run:
-        """Return a run of an entry."""
-        return Run(self.client, self.name, key, run_id)
+        def list_included() -> list[Entry]:
+            return [
+                {**self.fields, **each} for each in list_entries() if self.includes(each["key"])
+            ]
+
+        put = partial(self.client.request, "PUT")
+        sender = InventorySender(
+            put, self.name, kind, interval=self.interval, environment=environment
+        )
+        return partial(sender.tick, list_included)
+
+    def run(self, key: str, run_id: str, environment: str, part: str = "") -> Run:
+        """Return a run of an entry, which the scheduler of ``environment`` has sent."""
+        return Run(self.client, self.name, key, run_id, environment=environment, part=part)

@@ -1,19 +1,24 @@
 """A Celery project whose entries the environment selects."""
 
 import os
+import sys
 from pathlib import Path
 
 import shop_tasks
-from celery import Celery, signals
+from celery import Celery, chord, signals
 from celery.exceptions import Ignore, Reject
 from celery.schedules import crontab, schedule
 from shop_tasks import ENTRIES, EVERY, WATCH, record
 
-from tocsin.client import watch
+if os.environ.get("TRACER"):  # An environment that has only the client.
+    import tracers  # noqa: F401
+    from tocsin_client import watch
+else:
+    from tocsin.client import watch
 
 KIND = os.environ.get("KIND")
 
-app = Celery("shop", broker=os.environ["BROKER"])
+app = Celery("shop", broker=os.environ["BROKER"], backend=os.environ["BROKER"])
 app.conf.update(result_expires=None, redbeat_redis_url=os.environ["BROKER"], redbeat_lock_key=None)
 watch(app, "shop", **WATCH)
 
@@ -59,6 +64,52 @@ def terminated(self):
     shop_tasks.hangs()
 
 
+def step(name, **options):
+    return app.signature(name, immutable=True, **options)
+
+
+def workflow(shape, last):
+    if shape == "chord":
+        return chord([step("healthy"), step("retries")], step(last))
+    return step("healthy") | step(last) if shape == "chain" else step(last)
+
+
+@app.task(name="replaces", bind=True)
+def replaces(self, *shape):
+    raise self.replace(workflow(*shape))
+
+
+@app.task(name="starts")
+def starts(*shape):
+    workflow(*shape).delay()
+
+
+@app.task(name="gives_up", bind=True)
+def gives_up(self):
+    self.update_state(state="FAILURE", meta={"exc_type": "OSError", "exc_message": "no rows"})
+    raise Ignore
+
+
+@app.task(name="exits")
+def exits():
+    sys.exit(3)
+
+
+@app.task(name="waits", bind=True)
+def waits(self):
+    if not self.request.retries:
+        raise self.retry(countdown=20)
+
+
+@app.task(name="redelivered", acks_late=True)
+def redelivered():
+    if not Path("hangs.runs").exists():
+        shop_tasks.hangs()
+
+
+app.task(shop_tasks.healthy, name="limited", rate_limit="1/h")
+
+
 @signals.worker_ready.connect
 def announce(**_):
     record(f"ready-{os.getpid()}")
@@ -74,6 +125,18 @@ class Moonrise(schedule):
 
 
 SPECIAL = {
+    **{
+        f"{task}_{shape}_{last}": {"task": task, "args": (shape, last)}
+        for task in ("replaces", "starts")
+        for shape in ("task", "chain", "chord")
+        for last in ("healthy", "fails")
+    },
+    "link_healthy": {"task": "healthy", "options": {"link": [step("healthy"), step("retries")]}},
+    "link_fails": {"task": "healthy", "options": {"link": step("fails")}},
+    "link_unserved": {"task": "healthy", "options": {"link": step("healthy", queue="reports")}},
+    "limited": {"options": {"expires": 3}},
+    "mail": {"task": "healthy", "options": {"expires": 540, "expire_seconds": 540}},
+    "delayed": {"task": "healthy", "options": {"countdown": 120}},
     "unserved": {"task": "healthy", "options": {"queue": "reports"}},
     "expired": {"task": "healthy", "options": {"expires": -1}},
     "added": {"task": "healthy"},
@@ -83,8 +146,10 @@ SPECIAL = {
 app.conf.beat_schedule = {
     name: {"task": name, "schedule": EVERY, **SPECIAL.get(name, {})}
     for name in ENTRIES
-    if name not in {"disabled", "stored"}
+    if name not in {"disabled", "stored", "unnamed"}
 }
+if "unnamed" in ENTRIES:
+    app.add_periodic_task(EVERY, starts.s("hunter2" * 100, "healthy"))
 
 if KIND == "django":
     import django

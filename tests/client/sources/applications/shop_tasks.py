@@ -1,5 +1,6 @@
 """The work of both applications. Each function records its runs in a file."""
 
+import json
 import os
 import signal
 import time
@@ -8,6 +9,7 @@ from pathlib import Path
 ENTRIES = os.environ.get("ENTRIES", "").split()
 EVERY = 2
 WATCH = {"interval": float(os.environ.get("INTERVAL", "1")), "grace": os.environ.get("GRACE", "1m")}
+WATCH |= json.loads(os.environ.get("WATCH", "{}"))
 
 
 def record(name):
