@@ -34,6 +34,14 @@ def test_one_value_adds_a_watcher_that_only_reads_and_reaches_the_nodes():
     assert ingress["from"] == [{"podSelector": {"matchLabels": labels}}]
 
 
+def test_log_lines_add_the_option_and_the_right_to_read_logs():
+    watcher = render_watcher(ENABLED | {"watcher": {"enabled": True, "logLines": 20}})
+    rule = {"apiGroups": [""], "resources": ["pods/log"], "verbs": ["get"]}
+    assert rule in watcher["ClusterRole"]["rules"]
+    [container] = watcher["Deployment"]["spec"]["template"]["spec"]["containers"]
+    assert container["args"] == ["watch", "kubernetes", "--log-lines=20"]
+
+
 def test_the_watcher_is_valid_with_every_value_set():
     key = {"name": "watcher", "key": "key"}
     values = {"enabled": True, "keySecret": key, "args": ["--name", "production"]}

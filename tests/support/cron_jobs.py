@@ -18,10 +18,10 @@ LEAP_DAY = "0 0 29 2 *"
 """A schedule that does not come due during a test."""
 
 
-def cron_job(name, schedule=LEAP_DAY, *, settings=None, job=None, **spec):
+def cron_job(name, schedule=LEAP_DAY, *, settings=None, job=None, pod=None, **spec):
     """A manifest. ``settings`` become annotations, and ``job`` is part of each Job's spec."""
     container = {"name": "main", "image": "registry.invalid/job", "args": ["run", name]}
-    pod = {"restartPolicy": "Never", "containers": [container]}
+    pod = {"restartPolicy": "Never", "containers": [container], **(pod or {})}
     annotations = {f"tocsin/{key}": value for key, value in (settings or {}).items()}
     template = {"spec": {"backoffLimit": 0, "template": {"spec": pod}, **(job or {})}}
     return {
@@ -122,9 +122,19 @@ class Namespace:
         return wait_until(find, f"a pod of {name}", poll=0.2)
 
     def set_state(self, pod, phase, **state):
-        container = {"name": "main", "image": "job", "imageID": "", "ready": False}
-        status = {"phase": phase, "containerStatuses": [container | {"state": state}]}
-        self.call("PATCH", f"{self.core}/pods/{pod}/status", {"status": status})
+        self.set_states(pod, phase, main=state)
+
+    def set_states(self, pod, phase, init=None, **states):
+        """Set the state of each container and init container, by name."""
+        common = {"image": "job", "imageID": "", "ready": False}
+        status = {
+            field: [common | {"name": name, "state": state} for name, state in named.items()]
+            for field, named in (
+                ("initContainerStatuses", init or {}),
+                ("containerStatuses", states),
+            )
+        }
+        self.call("PATCH", f"{self.core}/pods/{pod}/status", {"status": status | {"phase": phase}})
 
     def start(self, pod):
         self.set_state(pod, "Running", running={"startedAt": rfc3339(now_ms())})

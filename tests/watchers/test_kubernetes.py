@@ -1,133 +1,25 @@
 """``tocsin watch kubernetes`` between a real control plane and a real node, with a webhook."""
 
-import json
 import signal
 from base64 import b64decode
-from contextlib import ExitStack
-from itertools import count
 
 import pytest
 
 from tests.deploy.helm import CHART, helm
-from tests.support.cron_jobs import LEAP_DAY, Namespace, control_plane, watching
-from tests.support.listener import listening
-from tests.support.process import Tocsin, free_port, now_ms, wait_until
+from tests.support.cron_jobs import LEAP_DAY, watching
+from tests.support.process import wait_until
 from tests.support.proxy import Proxy
+from tests.watchers.scene import begin
 
 pytestmark = pytest.mark.needs("kubernetes", "etcd")
 exhaustive = pytest.mark.exhaustive
-
-NUMBERS = count()
-
-
-@pytest.fixture(scope="module")
-def plane(tmp_path_factory):
-    with control_plane(tmp_path_factory.mktemp("kubernetes")) as started:
-        started.start_controller()
-        yield started
-
-
-class Scene:
-    """A namespace of the cluster, and a node of its own that monitors it."""
-
-    def __init__(self, plane, home, stack):
-        self.plane, self.stack = plane, stack
-        self.cluster = Namespace(plane, f"team{next(NUMBERS)}")
-        self.hook = stack.enter_context(listening())
-        self.node = Tocsin(home, options=("--port", str(free_port())))
-        stack.callback(self.node.close)
-        stack.callback(self.cluster.call, "DELETE", f"{self.cluster.batch}/cronjobs")
-        self.node.start()
-        channel = {"name": "hook", "kind": "webhook", "settings": {"url": self.hook.url()}}
-        self.node.post("/channels", channel | {"default": True})
-        self.key = self.node.post(
-            "/keys", {"name": "watcher", "role": "operator", "actions": ["ping"]}
-        )["key"]
-
-    def watch(self, *options, port=None):
-        config = self.plane.kubeconfig(port=port)
-        scope = f"--kubeconfig={config}", f"--kube-namespace={self.cluster.name}"
-        started = watching(self.node, self.key, "--interval=1s", *scope, *options)
-        return self.stack.enter_context(started)
-
-    def monitor(self, name):
-        response = self.node.client.get(f"/api/v1/monitors/kubernetes.{self.cluster.name}.{name}")
-        return response.json() if response.is_success else {}
-
-    def wait(self, name, health):
-        wait_until(lambda: self.monitor(name).get("health") == health, f"{name} {health}", poll=0.2)
-
-    def statuses(self, name):
-        reports = self.node.get(f"/monitors/{self.monitor(name)['name']}/reports")["items"]
-        return [report["status"] for report in reports]
-
-    def wait_report(self, name, status):
-        wait_until(lambda: status in self.statuses(name), f"{name} {status}", poll=0.2)
-
-    def wait_source(self, check, what):
-        wait_until(lambda: check(self.node.get("/sources/kubernetes")), what, poll=0.2)
-
-    def messages(self):
-        return [json.loads(seen.body) for seen in self.hook.seen]
-
-    def alerts(self):
-        """The subjects of all messages, by the last part of their names."""
-        return {
-            subject["name"].rpartition(".")[2]: subject
-            for message in self.messages()
-            for subject in message["data"]["incident"]["subjects"]
-        }
-
-    def wait_alert(self, name):
-        return wait_until(lambda: self.alerts().get(name), f"an alert for {name}", poll=0.2)
-
-    def assert_one_alert(self, name, trouble, cause):
-        subject = self.wait_alert(name)
-        assert subject["trouble"] == trouble
-        assert cause in (subject["error"] or "")
-        assert list(self.alerts()) == [name]
-        assert [message["type"] for message in self.messages()] == ["incident.opened"]
-        assert len(self.node.get("/incidents")["items"]) == 1
-
-    def assert_no_alert(self):
-        """A later miss proves that deadlines apply again, and that messages are delivered."""
-        self.cluster.create("sentinel", "@every 2s", settings={"grace": "1s"})
-        self.assert_one_alert("sentinel", "never_reported", "")
-
-    def succeed_and_vanish(self, name, pod):
-        """End a run, and delete its Job as soon as the CronJob has recorded the success."""
-        cluster = self.cluster
-        cluster.finish(pod)
-        path = f"{cluster.batch}/cronjobs/{name}"
-        wait_until(lambda: "lastSuccessfulTime" in cluster.call("GET", path)["status"], "a success")
-        job = f"{cluster.batch}/jobs/{pod.rpartition('-')[0]}"
-        cluster.call("DELETE", job, propagationPolicy="Background")
-
-    def pass_deadline(self, seconds):
-        deadline = now_ms() + seconds * 1_000
-        wait_until(lambda: now_ms() > deadline, "the deadline", poll=0.2)
-
-
-@pytest.fixture
-def scene(plane, tmp_path):
-    with ExitStack() as stack:
-        yield Scene(plane, tmp_path, stack)
-        print((tmp_path / "watcher.log").read_text())
-
-
-def begin(scene, name, **options):
-    """Create a CronJob, wait for its monitor, and return the pod of a run."""
-    scene.cluster.create(name, **options)
-    scene.wait(name, "new")
-    scene.cluster.make_due(name)
-    return scene.cluster.pod(name)
 
 
 def test_a_failed_job_alerts_once_with_its_cause(scene):
     scene.watch()
     pod = begin(scene, "backup", settings={"tags": "team:data, nightly", "grace": "7m"})
     scene.cluster.start(pod)
-    scene.wait("backup", "up")
+    scene.wait_report("backup", "started")
     scene.cluster.finish(pod, 137, "OOMKilled")
     cause = "container main exited with status 137 (OOMKilled); BackoffLimitExceeded"
     scene.assert_one_alert("backup", "failed", cause)
@@ -141,7 +33,7 @@ def test_a_killed_pod_alerts_once_even_if_its_job_vanishes_and_the_watcher_resta
     watcher = scene.watch()
     pod = begin(scene, "backup", job={"ttlSecondsAfterFinished": 0})
     scene.cluster.start(pod)
-    scene.wait("backup", "up")
+    scene.wait_report("backup", "started")
     scene.cluster.call("DELETE", f"{scene.cluster.core}/pods/{pod}")
     scene.assert_one_alert("backup", "failed", "its pod was deleted")
     watcher.kill()
@@ -227,7 +119,7 @@ def test_a_rolling_deploy_and_its_rollback_do_not_alert(scene):
     old = scene.watch()
     pod = begin(scene, "backup")
     scene.cluster.start(pod)
-    scene.wait("backup", "up")
+    scene.wait_report("backup", "started")
 
     def wait_zone(zone):
         wait_until(lambda: scene.monitor("backup")["schedule"]["timezone"] == zone, zone, poll=0.2)
@@ -278,10 +170,10 @@ def test_a_partition_from_kubernetes_silences_the_source_and_does_not_alert(scen
     scene.watch(port=proxy.port)
     pod = begin(scene, "backup", settings={"longest-run": "15s"})
     scene.cluster.start(pod)
-    scene.wait("backup", "up")
+    scene.wait_report("backup", "started")
     proxy.hold()
     scene.succeed_and_vanish("backup", pod)
-    scene.wait("backup", "unknown")
+    scene.wait_source(lambda source: source["status"] != "online", "the silence")
     scene.pass_deadline(15)  # of the run, and of the controller's lease
     proxy.reset()
     proxy.release()
@@ -316,9 +208,10 @@ def test_the_installed_chart_gives_the_watcher_the_rights_that_it_needs_and_no_m
     token = call("POST", f"{cluster.core}/serviceaccounts/tocsin-watcher/token", {})["status"]
     env = scene.plane.pod_environment(token["token"])
     scene.stack.enter_context(watching(node, key, "--interval=1s", env=env))
-    log = node.home / "watcher.log"
-    wait_until(lambda: 'cannot list resource "cronjobs"' in log.read_text(), "the refusal")
-    assert node.get("/sources")["items"] == []
+    wait_until(lambda: node.get("/sources")["items"], "the source")
+    scene.wait_source(
+        lambda source: 'resource "cronjobs"' in (source["error"] or ""), "the refusal"
+    )
 
     call("POST", bindings, binding | {"metadata": {"name": binding["metadata"]["name"]}})
     cluster.finish(begin(scene, "backup"), 2, "Error")

@@ -108,6 +108,8 @@ watcher:
   # A key of Tocsin with the action ping: {name: tocsin-watcher, key: key}. By default the chart
   # generates one. Set this if a tool such as Argo CD only renders the chart.
   keySecret: {}
+  # Alerts show this many last log lines of a failed container. Above 0, the watcher may read all logs.
+  logLines: 0
   # More options of `tocsin watch kubernetes`, such as [--name, production].
   args: []
   resources:

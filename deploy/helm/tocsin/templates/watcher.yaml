@@ -33,6 +33,11 @@ rules:
   - apiGroups: [""]
     resources: [pods, events]
     verbs: [list, watch]
+  {{- if .Values.watcher.logLines }}
+  - apiGroups: [""]
+    resources: [pods/log]
+    verbs: [get]
+  {{- end }}
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
     resourceNames: [kube-controller-manager]
@@ -89,7 +94,9 @@ spec:
         - name: watcher
           image: {{ include "tocsin.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: {{ concat (list "watch" "kubernetes") .Values.watcher.args | toJson }}
+          {{- $logs := list }}
+          {{- with .Values.watcher.logLines }}{{ $logs = list (printf "--log-lines=%d" (int .)) }}{{ end }}
+          args: {{ concat (list "watch" "kubernetes") $logs .Values.watcher.args | toJson }}
           env:
             - name: TOCSIN_SERVER
               value: http://{{ include "tocsin.fullname" . }}:{{ .Values.service.port }}

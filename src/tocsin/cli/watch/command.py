@@ -45,6 +45,21 @@ def watch_kubernetes(
     interval: Annotated[
         str, typer.Option("--interval", help="How often to contact the server: 1s to 10m.")
     ] = "15s",
+    exclude: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--exclude", help="Ignore NAMESPACE.NAME; a pattern such as 'test.*'. Repeatable."
+        ),
+    ] = None,
+    log_lines: Annotated[
+        int,
+        typer.Option(
+            "--log-lines",
+            min=0,
+            max=1_000,
+            help="Send this many last log lines of a failed container.",
+        ),
+    ] = 0,
     server: Server = DEFAULT_SERVER,
 ) -> None:
     """Give every CronJob a monitor, and report its runs until stopped."""
@@ -67,13 +82,13 @@ def watch_kubernetes(
     if not is_installed("kubernetes"):
         hint = f"Add it with: {install_command('kubernetes')}"
         raise usage_error("this command needs the extra kubernetes", hint=hint)
-    from tocsin.cli.watch.kubernetes.streams import connect
+    from tocsin.cli.watch.kubernetes.connection import Connection
     from tocsin.cli.watch.kubernetes.watcher import watch
     from tocsin.cli.watch.reporter import Reporter
 
-    api = connect(kubeconfig, context)
+    api = Connection(kubeconfig, context)
     # The first process of a container ignores a signal that it has no handler for.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     with Client(server) as client:
-        reporter = Reporter(client, name, kind="kubernetes", interval=period)
-        watch(api, reporter, namespace=kube_namespace, timezone=timezone)
+        reporter = Reporter(client, name, kind="kubernetes", interval=period, exclude=exclude or ())
+        watch(api, reporter, namespace=kube_namespace, timezone=timezone, log_lines=log_lines)

@@ -3,7 +3,7 @@
 import sys
 import time
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Literal
 
 from msgspec import Struct
@@ -13,13 +13,17 @@ from tocsin.cli.common.times import now_ms
 from tocsin.cli.remote.api import resource_path
 from tocsin.cli.remote.client import Client
 from tocsin.cli.remote.errors import ApiError
-from tocsin.client.sources.inventory import InventorySender
+from tocsin.client.sources.compatibility import is_invalid, older_report
+from tocsin.client.sources.inventory import InventorySender, is_excluded
 from tocsin.domain.duration import format_duration
 from tocsin.domain.instant import SECOND, Millis, format_instant
 from tocsin.domain.sources.names import monitor_name, source_tag
 
 MAX_BACKLOG = 50_000
 """Beyond this many unsent reports, the oldest are dropped."""
+
+TROUBLE_LASTS = 60
+"""Intervals for which a single fault, such as a lost report, is sent with the inventory."""
 
 _REJECTED = frozenset({400, 409, 413, 422, 507})
 """Statuses that concern one report, which must not hold up the others."""
@@ -35,6 +39,9 @@ class Report(Struct, frozen=True):
     error: str | None = None
     duration: Millis | None = None
     manual: bool = False
+    blocked: bool = False
+    host: str | None = None
+    output: str | None = None
 
 
 def log(message: str) -> None:
@@ -46,7 +53,9 @@ def log(message: str) -> None:
 class Reporter:
     """Keeps a source's reports until Tocsin has them. Its cursor is the newest result's time."""
 
-    def __init__(self, client: Client, name: str, *, kind: str, interval: Millis) -> None:
+    def __init__(
+        self, client: Client, name: str, *, kind: str, interval: Millis, exclude: Sequence[str] = ()
+    ) -> None:
         client.max_attempts = 1
         self.name = name
         self.interval = interval
@@ -61,6 +70,10 @@ class Reporter:
         self._backlog: deque[Report] = deque(maxlen=MAX_BACKLOG)
         self._entries: list[dict[str, Any]] = []
         self._cursor = now_ms()
+        self._exclude = exclude
+        self._last_runs: dict[str, Mapping[str, Any]] = {}
+        self._trouble, self._trouble_until = "", 0.0
+        self._error_at = 0.0
         self._contact_at = self._retry_at = 0.0
         self._must_replay = self._entries_changed = False
 
@@ -83,13 +96,37 @@ class Reporter:
             self._cursor, self._must_replay = int(cursor), True
             return self._cursor
 
+    def includes(self, key: str) -> bool:
+        """Whether an entry is monitored."""
+        return not is_excluded(key, self._exclude)
+
     def set_entries(self, entries: list[dict[str, Any]]) -> None:
         """Replace the inventory."""
-        self._entries, self._entries_changed = entries, True
+        self._entries = [entry for entry in entries if self.includes(entry["key"])]
+        self._entries_changed = True
+
+    def add_last_runs(self, last_runs: Mapping[str, Mapping[str, Any]]) -> None:
+        """Send the ``last_run`` of newly found entries, by key, with the next inventory."""
+        self._last_runs |= last_runs
 
     def add_reports(self, reports: Iterable[Report]) -> None:
         """Append reports to the backlog, oldest first."""
-        self._backlog.extend(sorted(reports, key=lambda report: report.at))
+        included = [report for report in reports if self.includes(report.key)]
+        if len(self._backlog) + len(included) > MAX_BACKLOG:
+            self.note_trouble(f"reports were lost, because over {MAX_BACKLOG:,} were unsent")
+        self._backlog.extend(sorted(included, key=lambda report: report.at))
+
+    def note_trouble(self, message: str, intervals: int = TROUBLE_LASTS) -> None:
+        """Report a fault of the watcher that leaves its inventory valid."""
+        until = time.monotonic() + intervals * self.interval / SECOND
+        if until > self._trouble_until:
+            self._trouble, self._trouble_until = message[:2_000], until
+
+    def send_error(self, message: str) -> None:
+        """Report why the scheduler cannot be watched, once per interval, in place of ``step``."""
+        if time.monotonic() >= self._error_at:
+            self._inventory.send_error(message)
+            self._error_at = time.monotonic() + self.interval / SECOND
 
     def step(self) -> None:
         """Send the backlog, and the inventory if it is due. After an error, wait an interval."""
@@ -119,27 +156,45 @@ class Reporter:
             "run": report.run,
             "at": format_instant(report.at),
             "error": report.error,
+            "message": report.output,
             "monitor": {"tags": [source_tag(self.name)]},
         }
         if report.duration is not None:
             body["duration"] = format_duration(report.duration)
         if report.manual:
             body["manual"] = True
+        if report.blocked:
+            body["blocked"] = True
         path = resource_path("monitors", monitor_name(self.name, report.key), "reports")
         try:
-            headers = {"Tocsin-Sent-At": format_instant(now_ms())}
-            self._client.call("POST", path, body=body, headers=headers)
+            self._post(path, body, report.host or self.name)
         except ApiError as error:
             if error.status not in _REJECTED:
                 raise
-            log(f"the server refused a report of {report.key}: {'; '.join(error.reasons)}")
+            reasons = "; ".join(error.reasons)
+            self.note_trouble(f"the server refused a report of {report.key}: {reasons}")
         if report.status in {"succeeded", "failed"}:
             self._cursor = max(self._cursor, min(report.at, now_ms()))
 
+    def _post(self, path: str, body: dict[str, object], host: str) -> None:
+        headers = {"Tocsin-Sent-At": format_instant(now_ms()), "Tocsin-Host": host}
+        try:
+            self._client.call("POST", path, body=body, headers=headers)
+        except ApiError as error:
+            if not is_invalid(error):
+                raise
+            self._client.call("POST", path, body=older_report(body), headers=headers)
+
     def _send_inventory(self) -> bool:
         began = time.monotonic()
-        if not self._inventory.send(self._entries, str(self._cursor)):
+        entries = [
+            entry | {"last_run": last} if (last := self._last_runs.get(entry["key"])) else entry
+            for entry in self._entries
+        ]
+        trouble = self._trouble if began < self._trouble_until else None
+        if not self._inventory.send(entries, str(self._cursor), trouble):
             return False
+        self._last_runs.clear()
         if self._must_replay or self._entries_changed:
             log(f"source {self.name}: sent {len(self._entries):,} entries")
         self._must_replay = self._entries_changed = False

@@ -17,6 +17,8 @@ ANNOTATION = "tocsin/"
 _LISTS = frozenset({"tags", "channels"})
 _NUMBERS = frozenset({"failures", "misses"})
 _TEXTS = frozenset({"grace", "longest-run", "owner", "description"})
+_ENDS = frozenset({"Complete", "FailureTarget", "Failed"})
+"""``Failed`` follows ``FailureTarget`` only when the pods are gone, so never on a dead node."""
 _MAX_MESSAGE = 300
 _FAILURE_REASONS = frozenset(
     {
@@ -39,7 +41,27 @@ class _Metadata(TypedDict, total=False):
     deletionTimestamp: Any
 
 
+class _Container(TypedDict, total=False):
+    name: str
+    restartPolicy: Any
+
+
+class _JobSpec(TypedDict, total=False):
+    activeDeadlineSeconds: Any
+    ttlSecondsAfterFinished: Any
+
+
+class _JobTemplate(TypedDict, total=False):
+    spec: _JobSpec
+
+
 class _Spec(TypedDict, total=False):
+    startingDeadlineSeconds: Any
+    jobTemplate: _JobTemplate
+    containers: list[_Container]
+    initContainers: list[_Container]
+    restartPolicy: Any
+    nodeName: Any
     schedule: Any
     timeZone: Any
     suspend: Any
@@ -73,13 +95,16 @@ class CronJob(Struct, frozen=True):
     entry: dict[str, Any]
     scheduled_at: Millis | None
     succeeded_at: Millis | None
+    created_at: Millis
+    has_failed: bool
+    """Whether its status shows that the last Job has ended without a success."""
 
 
 class Job(Struct, frozen=True):
     """A Job that a CronJob owns."""
 
-    cron_job: str
-    """The owner's UID."""
+    key: str
+    """That of its CronJob, which may have been created anew since."""
     run: str
     created_at: Millis
     ended_at: Millis | None
@@ -97,18 +122,6 @@ class Outcome(Struct, frozen=True):
     run: str
     at: Millis
     failure: str | None
-
-
-class Pod(Struct, frozen=True):
-    """A pod of a Job, or the event that explains why the Job could not create one."""
-
-    job: str
-    """The owner's UID."""
-    created_at: Millis
-    started_at: Millis | None = None
-    waiting: str | None = None
-    failure: str | None = None
-    has_restarted: bool = False
 
 
 class Lease(Struct, frozen=True):
@@ -148,6 +161,13 @@ def read_cron_job(resource: Object, timezone: str) -> CronJob | None:
         entry["schedule"] = translate_schedule(spec["schedule"], spec.get("timeZone") or timezone)
     except Untranslatable as error:
         entry["problem"] = str(error)
+    template = spec.get("jobTemplate", {}).get("spec", {})
+    for name, seconds in (
+        ("max_wait", spec.get("startingDeadlineSeconds")),
+        ("max_duration", template.get("activeDeadlineSeconds")),
+    ):
+        if seconds:
+            entry[name] = f"{seconds}s"
     for name, value in sorted(settings.items()):
         if name in _LISTS:
             entry[name] = value.replace(",", " ").split()
@@ -157,24 +177,31 @@ def read_cron_job(resource: Object, timezone: str) -> CronJob | None:
             entry[name.replace("-", "_")] = value[:1_000]
         else:  # The server drops an unknown field, and warns about it.
             entry[ANNOTATION + name] = True
-    return CronJob(
-        key, entry, _read_time(status, "lastScheduleTime"), _read_time(status, "lastSuccessfulTime")
-    )
+    scheduled_at = read_time(status, "lastScheduleTime")
+    succeeded_at = read_time(status, "lastSuccessfulTime")
+    # A Job that is deleted at once may be gone before its success is recorded.
+    is_recorded = not status.get("active") and template.get("ttlSecondsAfterFinished") != 0
+    has_failed = is_recorded and (scheduled_at or 0) > (succeeded_at or 0)
+    created_at = read_time(metadata, "creationTimestamp") or 0
+    return CronJob(key, entry, scheduled_at, succeeded_at, created_at, has_failed)
 
 
 def read_job(resource: Object) -> Job | None:
-    """Read a Job; ``None`` unless a CronJob owns it."""
+    """Read a Job; ``None`` unless a CronJob owns it, or did until it was deleted."""
     metadata = resource["metadata"]
-    if (owner := _find_owner(metadata, "CronJob")) is None:
-        return None
+    if (owner := find_owner(metadata, "CronJob")) is None:
+        if "batch.kubernetes.io/cronjob-scheduled-timestamp" not in metadata.get("annotations", {}):
+            return None
+        owner = {"name": metadata["name"].rpartition("-")[0]}
     ended_at = failure = None
     status = resource.get("status", {})
     for condition in status.get("conditions") or ():
-        if condition["status"] == "True" and condition["type"] in {"Complete", "Failed"}:
-            ended_at = _read_time(status, "completionTime") or _read_time(
+        if condition["status"] == "True" and condition["type"] in _ENDS:
+            ended_at = read_time(status, "completionTime") or read_time(
                 condition, "lastTransitionTime"
             )
-            failure = (_describe(condition) or "Failed") if condition["type"] == "Failed" else None
+            failure = (describe(condition) or "Failed") if condition["type"] != "Complete" else None
+            break
     # Unlike a UID, a name can be derived once its Job is gone. Manual Jobs may reuse theirs.
     is_manual = (
         metadata.get("annotations", {}).get("cronjob.kubernetes.io/instantiate") == "manual"
@@ -183,7 +210,8 @@ def read_job(resource: Object) -> Job | None:
     run = metadata["uid"] if is_manual else metadata["name"]
     created_at = parse_instant(metadata["creationTimestamp"])
     has_retried = bool(status.get("failed"))
-    return Job(owner["uid"], run, created_at, ended_at, failure, has_retried, is_manual)
+    key = f"{metadata['namespace']}.{owner['name']}"
+    return Job(key, run, created_at, ended_at, failure, has_retried, is_manual)
 
 
 def read_outcome(event: Object) -> Outcome | None:
@@ -191,72 +219,32 @@ def read_outcome(event: Object) -> Outcome | None:
     job, is_success = event["involvedObject"], event.get("reason") == "Completed"
     cron_job, _, minute = job.get("name", "").rpartition("-")
     is_end = is_success or event.get("reason") in _FAILURE_REASONS
-    if not (is_end and minute.isdecimal() and (at := _read_time(event, "firstTimestamp"))):
+    if not (is_end and minute.isdecimal() and (at := read_time(event, "firstTimestamp"))):
         return None
-    key, failure = f"{job.get('namespace')}.{cron_job}", None if is_success else _describe(event)
+    key, failure = f"{job.get('namespace')}.{cron_job}", None if is_success else describe(event)
     return Outcome(job.get("uid", ""), key, job["name"], at, failure)
-
-
-def read_pod(resource: Object) -> Pod | None:
-    """Read a pod; ``None`` unless a Job owns it."""
-    metadata, status = resource["metadata"], resource.get("status", {})
-    if (owner := _find_owner(metadata, "Job")) is None:
-        return None
-    starts, waits, failures = [], [], []
-    containers = *status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())
-    for container in containers:
-        state, before = container.get("state", {}), container.get("lastState", {})
-        ended = state.get("terminated") or before.get("terminated") or {}
-        starts += [_read_time(each, "startedAt") for each in (state.get("running", {}), ended)]
-        waits.append(_describe(state.get("waiting", {})))
-        if code := ended.get("exitCode"):
-            detail = _describe(ended)
-            failure = f"container {container['name']} exited with status {code}"
-            failures.append(f"{failure} ({detail})" if detail not in {None, "Error"} else failure)
-    for condition in status.get("conditions") or ():
-        if (condition["type"], condition["status"]) == ("PodScheduled", "False"):
-            waits.append(_describe(condition))
-        elif (condition["type"], condition["status"]) == ("DisruptionTarget", "True"):
-            failures.insert(0, _describe(condition) or "the pod was disrupted")
-    if status.get("phase") == "Failed" and (reason := _describe(status)):
-        failures.insert(0, reason)
-    if "deletionTimestamp" in metadata and status.get("phase") != "Failed":
-        failures.append("its pod was deleted")
-    if status.get("phase") == "Pending":
-        waits.append("the pod is pending")
-    return Pod(
-        owner["uid"],
-        parse_instant(metadata["creationTimestamp"]),
-        started_at=min(filter(None, starts), default=None),
-        waiting=next(filter(None, waits), None),
-        failure=next(iter(failures), None),
-        has_restarted=any(container.get("restartCount") for container in containers),
-    )
-
-
-def read_refusal(event: Object) -> Pod:
-    """Read a Job's ``FailedCreate`` event as a pod that waits, and is older than any real one."""
-    return Pod(event["involvedObject"].get("uid", ""), 0, waiting=_describe(event))
 
 
 def read_lease(resource: Object) -> Lease:
     """Read a lease."""
     spec = resource["spec"]
-    return Lease(_read_time(spec, "renewTime") or 0, spec.get("leaseDurationSeconds", 15) * SECOND)
+    return Lease(read_time(spec, "renewTime") or 0, spec.get("leaseDurationSeconds", 15) * SECOND)
 
 
-def _find_owner(metadata: Object, kind: str) -> Object | None:
+def find_owner(metadata: Object, kind: str) -> Object | None:
+    """Return an object's owner of a kind."""
     return next(
         (each for each in metadata.get("ownerReferences", ()) if each["kind"] == kind), None
     )
 
 
-def _read_time(fields: Object, name: str) -> Millis | None:
+def read_time(fields: Object, name: str) -> Millis | None:
     """Read a timestamp. A container that never started has the epoch, which gives ``None``."""
     text = fields.get(name)
     return parse_instant(text) if text and text > "1971" else None
 
 
-def _describe(fields: Object) -> str | None:
+def describe(fields: Object) -> str | None:
+    """Return the reason and message of a state, condition or event, in one line."""
     text = ": ".join(filter(None, (fields.get("reason"), fields.get("message"))))
     return " ".join(text.split())[:_MAX_MESSAGE] or None

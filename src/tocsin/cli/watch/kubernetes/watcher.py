@@ -9,7 +9,9 @@ from typing import Any, NoReturn
 from urllib.parse import quote
 
 from tocsin.cli.common.times import now_ms
-from tocsin.cli.watch.kubernetes import controller, objects
+from tocsin.cli.watch.kubernetes import controller, objects, pods
+from tocsin.cli.watch.kubernetes.connection import Connection
+from tocsin.cli.watch.kubernetes.logs import LogReader
 from tocsin.cli.watch.kubernetes.runs import REPLAY_MARGIN, SETTLE, RunTracker
 from tocsin.cli.watch.kubernetes.streams import Stream
 from tocsin.cli.watch.reporter import Reporter
@@ -22,13 +24,16 @@ GC_THRESHOLD = 10_000
 """Each request leaves cycles, of which the threshold for short commands would keep 100 MB."""
 
 
-def watch(api: Any, reporter: Reporter, *, namespace: str | None, timezone: str) -> NoReturn:
-    """Follow a cluster. While any of its data is outdated, send nothing, which holds deadlines."""
+def watch(
+    api: Connection, reporter: Reporter, *, namespace: str | None, timezone: str, log_lines: int
+) -> NoReturn:
+    """Follow a cluster. While its data is outdated, send only the error, which holds deadlines."""
     gc.freeze()
     gc.set_threshold(GC_THRESHOLD)
     cursor = reporter.read_cursor()
     since = now_ms() - SECOND if cursor is None else cursor - REPLAY_MARGIN
-    runs = RunTracker(since=since, obstacle_after=reporter.interval)
+    logs = LogReader(api, reporter, log_lines)
+    runs = RunTracker(since=since, obstacle_after=reporter.interval, read_log=logs.read)
     manager = controller.ControllerTracker(tolerance=2 * reporter.interval + SECOND)
     lock = threading.Lock()
     streams = _create_streams(
@@ -42,12 +47,19 @@ def watch(api: Any, reporter: Reporter, *, namespace: str | None, timezone: str)
     reports = []
     while True:
         time.sleep(TICK)
-        if not all(stream.is_current for stream in streams):
+        if outdated := [stream for stream in streams if not stream.is_current]:
+            if problem := next(filter(None, (stream.problem for stream in outdated)), None):
+                reporter.send_error(problem)
             replay_until = None
             manager.restart_wait()
             continue
+        for stream in streams:
+            # Managed clusters and limited roles hide the lease, and nothing depends on it.
+            if stream.is_forbidden and stream.problem and not stream.path.endswith("/leases"):
+                reporter.note_trouble(stream.problem, intervals=1)
         with lock:
             now, changed = now_ms(), runs.take_entries()
+            reporter.add_last_runs(runs.take_last_runs())
             entries = entries if changed is None else changed
             reports += runs.take_reports(now)
             reports += manager.take_reports(now) if entries else ()
@@ -67,7 +79,7 @@ def watch(api: Any, reporter: Reporter, *, namespace: str | None, timezone: str)
 
 
 def _create_streams(
-    api: Any,
+    api: Connection,
     runs: RunTracker,
     manager: controller.ControllerTracker,
     lock: threading.Lock,
@@ -101,14 +113,14 @@ def _create_streams(
         stream(
             path=f"/api/v1{scope}/pods",
             selectors={"labelSelector": "job-name", "fieldSelector": "status.phase!=Succeeded"},
-            read=objects.read_pod,
+            read=pods.read_pod,
             on_list=locked(partial(runs.set_pods, refusals=False)),
             on_change=locked(runs.set_pod),
         ),
         stream(
             path=f"/api/v1{scope}/events",
             selectors={"fieldSelector": "reason=FailedCreate,involvedObject.kind=Job"},
-            read=objects.read_refusal,
+            read=pods.read_refusal,
             on_list=locked(partial(runs.set_pods, refusals=True)),
             on_change=locked(runs.set_pod),
             optional=True,
