@@ -8,9 +8,9 @@ from tests.e2e.layout import resize
 
 
 def test_monitors_are_grouped_by_source_with_its_status(visit, node):
-    def send(name, interval, *entries):
+    def send(name, interval, *entries, **fields):
         body = {"kind": "celery", "instance": "a", "interval": interval, "entries": entries}
-        node.client.put(f"/api/v1/sources/{name}", json=body).raise_for_status()
+        node.client.put(f"/api/v1/sources/{name}", json=body | fields).raise_for_status()
 
     hourly = {"schedule": {"every": "1h"}}
     send("legacy", "1s", {"key": "purge", **hourly})
@@ -19,6 +19,7 @@ def test_monitors_are_grouped_by_source_with_its_status(visit, node):
         "10m",
         {"key": "Close books", **hourly},
         {"key": "sunrise", "enabled": False, "problem": "solar schedules cannot be translated"},
+        error="cannot watch /api/v1/events: 403 events is forbidden",
     )
     node.post("/monitors", {"name": "backup"})
     look = visit()
@@ -33,6 +34,7 @@ def test_monitors_are_grouped_by_source_with_its_status(visit, node):
     expect(rows).to_contain_text(["Close books", "disabled in its scheduler"])
     expect(rows).to_have_count(2)
     expect(groups).to_contain_text("sunrise: solar schedules cannot be translated")
+    expect(groups).to_contain_text("403 events is forbidden")
     resize(look, 390)
     groups.get_by_role("button", name="No source").click()
     expect(rows).to_contain_text(["backup"])

@@ -24,6 +24,7 @@ BLOCKS = {
     ("", r"cli +commands"): "diagram of the layers",
     ("nginx", r"server "): "run by tests/e2e/test_proxy.py",
     ("python", r"# scheduler\.py"): "does not end; run by tests/client/test_embedded_hosts.py",
+    ("python", r"watch\(app, f"): "needs an application; tests/client/sources runs its options",
     ("python", r"from tocsin_client import watch|@app\.task"): "run by test_celery.py",
     ("", r"acl "): "run by tests/chaos/test_proxy.py",
     ("text", r" *Tocsin starts the work"): "diagram",

@@ -19,7 +19,7 @@ from tests.support.alerts import notice
 from tests.support.service import reaching
 from tocsin.channels import email
 from tocsin.cli.remote.api import connect
-from tocsin.cli.watch.kubernetes import streams
+from tocsin.cli.watch.kubernetes.connection import Connection
 from tocsin.cluster import discovery
 from tocsin.cluster.redis_pool import make_pool
 from tocsin.delivery.http import AllowAll, HttpClient, HttpRequest, SystemResolver, system_context
@@ -138,7 +138,7 @@ async def watcher(port, ca, **options):
         "contexts": [{"name": "a", "context": {"cluster": "a"}}],
     }
     (file := ca.with_name("config")).write_text(json.dumps(config))
-    streams.connect(file, "a").call_api("GET", cluster["server"])
+    Connection(file, "a").get("/", {}, 60)
 
 
 async def pod_discovery(port, ca):

@@ -99,8 +99,8 @@ def trace(task: Any) -> None:
         with errors_logged():
             runtime = Runtime(result.runtime or 0)
             runtime.effects = attempt.effects
-            return result._replace(runtime=runtime)
-        return result
+            result = result._replace(runtime=runtime)
+        return result  # noqa: RET504  # also after a logged error
 
     vars(traced)["tocsin_traced"] = True
     task.__trace__ = traced
