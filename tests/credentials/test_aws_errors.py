@@ -139,6 +139,7 @@ def test_the_default_timeout_is_as_long_as_aws_may_work(node, aws, path, fields,
     assert {node.get(f"/jobs/{job['id']}")["target"]["timeout"] for job in jobs} == {timeout}
 
 
+@pytest.mark.slow
 def test_a_function_that_outlasts_the_timeout_runs_again_only_on_request(node):
     released = threading.Event()
     keys = {"access_key_id": "AKID", "secret_access_key": secret(node, "KEY", "secret-key")}

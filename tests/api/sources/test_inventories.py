@@ -255,6 +255,15 @@ def test_the_manual_computes_the_same_names(key):
     assert defined["monitor_name"]("shop", key) == monitor_name("shop", key)
 
 
+@pytest.mark.parametrize("is_known", [False, True])
+async def test_a_run_that_waits_at_discovery_keeps_its_due_time(api, is_known):
+    if is_known:
+        await send(api, entry())
+    due = format_instant(NOW - MINUTE)
+    await send(api, entry(last_run={"status": "waiting", "at": due}))
+    assert (await api.get(LOAD))["due_at"] == due
+
+
 async def test_a_key_of_any_length_has_the_name_that_workers_compute(api):
     keys = ["x" * 600 + end for end in "ab"]
     await send(api, *map(entry, keys))

@@ -80,6 +80,7 @@ def test_a_message_gives_one_alert_with_its_cause(body, name, cause):
     simulate(story, sqs_inputs=f"aws={QUEUE}")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("has_run", [True, False])
 def test_a_deadline_waits_for_a_queue_that_cannot_be_read(has_run):
     async def story(site):

@@ -181,8 +181,9 @@ class InventoryWriter(AuditedService[InventoryStore]):
         self, sent: EntryIn, current: MonitorWithState | None, calendars: Mapping[str, OpenDays]
     ) -> None:
         key, before = sent["key"], None if current is None else current.monitor
+        last = self._read_last_run(sent)
         if current and before and before.entry and before.entry.digest == entry_digest(sent):
-            self._note_last_run(sent, current)
+            self._note_last_run(last, current.monitor, current.state)
             return
         if current and not self._may_adopt(current):
             remedy = f"give it the tag {source_tag(self._source.name)}, or rename it"
@@ -202,20 +203,21 @@ class InventoryWriter(AuditedService[InventoryStore]):
         for message in definition.warnings:
             self._warn(key, message)
         if current is None:
-            current = self._create(self.names[key], definition)
+            self._create(self.names[key], definition, last)
         else:
             await self._update(current.monitor, definition)
-            current = replace(current, monitor=replace(current.monitor, spec=definition.spec))
-        self._note_last_run(sent, current)
+            self._note_last_run(last, replace(current.monitor, spec=definition.spec), current.state)
 
-    def _note_last_run(self, sent: EntryIn, current: MonitorWithState) -> None:
+    def _read_last_run(self, sent: EntryIn) -> LastRun | None:
         try:
-            last = read_last_run(sent, self._now())
+            return read_last_run(sent, self._now())
         except InvalidInput as error:
             self._warn(sent["key"], str(error))
-            return
-        if last and apply_last_run(current.monitor, current.state, last, self._now()):
-            self._last_runs[current.monitor.name] = last
+            return None
+
+    def _note_last_run(self, last: LastRun | None, monitor: Monitor, state: MonitorState) -> None:
+        if last and apply_last_run(monitor, state, last, self._now()):
+            self._last_runs[monitor.name] = last
 
     async def _apply_last_runs(self) -> None:
         def change(monitor: Monitor, state: MonitorState, now: Millis) -> MonitorUpdate | None:
@@ -237,7 +239,7 @@ class InventoryWriter(AuditedService[InventoryStore]):
             and current.state.defined_by == self._scope.actor.name
         )
 
-    def _create(self, name: str, definition: EntryDefinition) -> MonitorWithState:
+    def _create(self, name: str, definition: EntryDefinition, last: LastRun | None) -> None:
         now = self._now()
         monitor = Monitor(
             id=self._new_id(),
@@ -253,10 +255,14 @@ class InventoryWriter(AuditedService[InventoryStore]):
         state = initial_state(monitor.spec, now)
         if not definition.entry.is_active:
             state = apply_entry(replace(monitor, entry=None), monitor, state, now)[1].state
+        if last and (update := apply_last_run(monitor, state, last, now)):
+            if update.signals:  # An alert needs the stored monitor.
+                self._last_runs[name] = last
+            else:
+                state = update.state
         current = MonitorWithState(monitor=monitor, state=state)
         fields = masked_definition(audit_fields(current))
         self._new.append((current, self._audit_entry("create", monitor, None, fields)))
-        return current
 
     async def _update(self, before: Monitor, definition: EntryDefinition) -> None:
         entry = definition.entry
