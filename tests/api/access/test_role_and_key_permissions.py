@@ -69,6 +69,7 @@ NEEDS = {
     ("GET", "/api/v1/jobs/{ref}/periods:summary"): "read",
     ("GET", "/api/v1/undone"): "read",
     ("POST", "/api/v1/undone:dismiss"): "trigger",
+    ("POST", "/api/v1/jobs/{ref}/edits:preview"): "define",
     ("POST", "/api/v1/jobs/{ref}/marks"): "trigger",
     ("POST", "/api/v1/jobs/{ref}/marks:preview"): "read",
     ("POST", "/api/v1/monitors/{ref}/marks"): "trigger",

@@ -20,7 +20,7 @@ from tocsin.domain.executions.after_attempt import settle_attempt
 from tocsin.domain.executions.model import ErrorKind
 from tocsin.domain.executions.retention import Retention
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.domain.jobs.model import DeliveryMode, JobSpec, JobStatus, Overlap
+from tocsin.domain.jobs.model import DeliveryMode, JobSpec, JobStatus, Overlap, Track
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.state import PeriodState
 from tocsin.domain.targets.command import CommandTarget
@@ -48,6 +48,7 @@ def time_out(claim, now):
 
 
 async def add_hourly(store, **fields):
+    fields["track"] = Track.LATEST  # Retention spares listed periods.
     await add(store, pay := job("pay", every(HOUR), created_at=NOW - 1, **SINGLE_CALL | fields))
     await store.register(build.node(ttl=100 * DAY))
     return pay

@@ -15,6 +15,8 @@ EXEMPTIONS = {
         "POST /calendars/{name}/rehearse",
         "POST /jobs/{ref}/backfills:preview",
         "POST /jobs/{ref}/repairs:preview",
+        "POST /jobs/{ref}/marks:preview",
+        "POST /jobs/{ref}/edits:preview",
     ],
     "It makes the writes of the other operations: see api/resources/test_plan_and_apply.py.": [
         "POST /apply"
@@ -43,7 +45,11 @@ EXEMPTIONS = {
         "* /credentials*",
     ],
     "It sends a copy of a result, and affects no run or alert.": ["Job*.notify_output"],
-    "It changes no run; tests/simulation/periods checks the list.": ["Job*.track*"],
+    "It changes no run; tests/simulation/periods checks the list.": [
+        "Job*.track*",
+        "POST /undone:*",
+    ],
+    "It concerns days, not seconds: see periods/test_billing.py.": ["POST /jobs/{ref}/marks"],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],

@@ -5,6 +5,7 @@
 3. Work that was due or accepted runs, or a policy or person visibly dropped it, or somebody is
    alerted.
 4. Once the cause is gone, ``repair`` leaves nothing open, and lists what needs a person's decision.
+   A scheduled job's plain trigger is an extra run, which nobody is owed.
 
 A person asks for a run by naming it: with a trigger, a single retry, or a backfill of that very
 job. A repeat takes ``--for``, a single retry or ``--all``. Bulk retries, incident retries and
@@ -235,6 +236,18 @@ def _silent_losses(history):
             yield "work left no record, and nobody is alerted", work
 
 
+def _person_intervened(history, snapshot, work):
+    """Whether a person paused its time, cancelled it, or may have done it with a plain trigger."""
+    due_at = min((due.at for due in history.due if due.work == work), default=inf)
+    pauses = (pause for pause in history.pauses if pause.job == work.job)
+    triggers = (due for due in history.due if due.triggered and due.work.job == work.job)
+    return (
+        any(pause.started <= due_at <= pause.ended for pause in pauses)
+        or any(record.reason == "requested" for record in _records(snapshot, work))
+        or any(due.at > due_at and _successes(history, due.work) for due in triggers)
+    )
+
+
 def _needs_decision(history, snapshot, work):
     """Whether running some work could repeat it, or override what a person or standby decided."""
     if history.rescheduled or work.job in history.standbys.values():
@@ -245,6 +258,8 @@ def _needs_decision(history, snapshot, work):
         skipped = record.state == "skipped" and record.reason in {"requested", "not_needed"}
         if skipped or record.reason == "lost":
             return True
+    if _person_intervened(history, snapshot, work):
+        return True
     never_asked_for = not any(due.work.period == work.period for due in history.due)
     return never_asked_for or any(
         _needs_decision(history, snapshot, need) for need in history.needs(work)
@@ -257,7 +272,9 @@ def _left_by_repair(history):
     snapshot, listed = repair.snapshot, Counter(repair.remaining)
     for problem in repair.problems:
         yield problem, "repair"
-    undone = _undone(history, snapshot.at)
+    scheduled = {due.work.job for due in history.due if not due.triggered}
+    extra = {due.work for due in history.due if due.triggered and due.work.job in scheduled}
+    undone = {work: due for work, due in _undone(history, snapshot.at).items() if work not in extra}
     still_open = {
         work
         for work, (due_at, lacking) in undone.items()
@@ -269,7 +286,7 @@ def _left_by_repair(history):
             yield "undone work is neither repaired nor listed", work
         elif work not in still_open and work in needed and not listed[work]:
             yield "dropped work that a child needs is neither repaired nor listed", work
-    for work in Counter(repair.shown_open) - listed:
+    for work in (Counter(repair.shown_open) - listed).keys() - extra:
         yield "a period is shown as open, but not listed", work
     for work in listed:
         if not _needs_decision(history, snapshot, work):

@@ -45,7 +45,7 @@ async def test_an_earlier_time_warns_that_today_has_no_run(site):
     await site.add_job("load", "0 2 * * *")
     await site.go("01-12T01:30")
     await site.edit("load", schedule={"cron": NIGHTLY})
-    assert site.warning == f"the job does not run today, because {PERIOD} has passed"
+    assert site.warning == f"the job loses a run today, because {PERIOD} has passed"
 
 
 @story
@@ -63,15 +63,15 @@ async def test_an_edit_warns_that_it_drops_the_waiting_run(site):
     ("failures", "remedy", "words"),
     [
         (2, "repairs", None),
-        (1, "trigger", "1 period still needs a repair"),
-        (2, "trigger", "2 periods still need a repair"),
+        (1, "trigger", "1 earlier run"),
+        (2, "trigger", "2 earlier runs"),
     ],
 )
 @story
 async def test_a_recovery_message_counts_the_open_periods(site, failures, remedy, words):
     settings = {"url": f"https://app.example.com/{site.name}/alerts"}
     await site.require("PUT", "/channels/ops", {"kind": "webhook", "settings": settings})
-    await site.add_job("load", NIGHTLY)
+    await site.add_job("load", NIGHTLY, track="every")
     site.failures["load"] = failures
     await site.visit(*[NIGHT, "01-13T01:00"][:failures])
     await site.act(f"/jobs/load/{remedy}")
@@ -80,4 +80,4 @@ async def test_a_recovery_message_counts_the_open_periods(site, failures, remedy
     (subject,) = recovery["data"]["incident"]["subjects"]
     assert subject["recovered_at"]
     assert subject["open_periods"] == (failures if words else 0)
-    assert words in str(recovery) if words else "a repair" not in str(recovery)
+    assert words in str(recovery) if words else "undone" not in str(recovery)

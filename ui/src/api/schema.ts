@@ -1101,6 +1101,23 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/api/v1/jobs/{ref}/edits:preview": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /** Find the work that a new definition would repeat or drop */
+        post: operations["previewEdit"];
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/api/v1/jobs/{ref}/executions": {
         parameters: {
             query?: never;
@@ -4156,7 +4173,7 @@ export interface components {
          * @description Why a period has its state, where the ``Reason`` of a run does not say.
          * @enum {string}
          */
-        Cause: "running" | "waiting" | "blocked" | "expected" | "succeeded" | "window" | "standby" | "unconfirmed" | "failed" | "missed" | "cancelled" | "history_expired" | "schedule_changed" | "before_creation" | "not_started" | "no_run" | "paused_by_rule" | "marked" | "extra_run" | "backfill_cancelled";
+        Cause: "running" | "waiting" | "blocked" | "expected" | "succeeded" | "window" | "standby" | "unconfirmed" | "failed" | "missed" | "cancelled" | "history_expired" | "schedule_changed" | "before_creation" | "not_started" | "no_run" | "paused_by_rule" | "marked" | "extra_run" | "backfill_cancelled" | "moved";
         /**
          * ChangePasswordIn
          * @description The caller's password, and its replacement.
@@ -5104,6 +5121,19 @@ export interface components {
             query: {
                 [key: string]: string;
             };
+        };
+        /**
+         * EditPreviewOut
+         * @description What an edit would do to a job's work.
+         */
+        EditPreviewOut: {
+            /**
+             * Repeated Time
+             * @description The run that repeats work. Mark it as skipped after saving.
+             */
+            repeated_time: string | null;
+            /** Warnings */
+            warnings: string[];
         };
         /**
          * EndedSessionsOut
@@ -12612,6 +12642,7 @@ export type DoctorFindingOut = components['schemas']['DoctorFindingOut'];
 export type DoctorIn = components['schemas']['DoctorIn'];
 export type DoctorOut = components['schemas']['DoctorOut'];
 export type EchoOut = components['schemas']['EchoOut'];
+export type EditPreviewOut = components['schemas']['EditPreviewOut'];
 export type EndedSessionsOut = components['schemas']['EndedSessionsOut'];
 export type EndSessionsIn = components['schemas']['EndSessionsIn'];
 export type EnrolmentSecretOut = components['schemas']['EnrolmentSecretOut'];
@@ -21651,6 +21682,150 @@ export interface operations {
             };
         };
     };
+    previewEdit: {
+        parameters: {
+            query?: never;
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody: {
+            content: {
+                /**
+                 * @example {
+                 *       "schedule": {
+                 *         "cron": "0 2 * * *",
+                 *         "timezone": "Europe/Berlin"
+                 *       },
+                 *       "target": {
+                 *         "url": "https://example.com/hook",
+                 *         "headers": {
+                 *           "X-Team": "ops"
+                 *         },
+                 *         "body": {
+                 *           "report": "nightly",
+                 *           "fire_time": "{{ fire_time }}"
+                 *         }
+                 *       },
+                 *       "retry": {
+                 *         "max_attempts": 5
+                 *       },
+                 *       "tags": [
+                 *         "reports"
+                 *       ]
+                 *     }
+                 */
+                "application/json": components["schemas"]["JobIn"];
+            };
+        };
+        responses: {
+            /** @description The effect */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["EditPreviewOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Conflict with the current state */
+            409: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
     listJobExecutions: {
         parameters: {
             query?: {
@@ -22012,9 +22187,9 @@ export interface operations {
                  * @example {
                  *       "status": "done",
                  *       "periods": [
-                 *         "latest"
+                 *         "next"
                  *       ],
-                 *       "note": "Paid by hand"
+                 *       "note": "Paid early, by hand"
                  *     }
                  */
                 "application/json": components["schemas"]["MarkIn"];
@@ -22150,9 +22325,9 @@ export interface operations {
                  * @example {
                  *       "status": "done",
                  *       "periods": [
-                 *         "latest"
+                 *         "next"
                  *       ],
-                 *       "note": "Paid by hand"
+                 *       "note": "Paid early, by hand"
                  *     }
                  */
                 "application/json": components["schemas"]["MarkIn"];
@@ -25952,9 +26127,9 @@ export interface operations {
                  * @example {
                  *       "status": "done",
                  *       "periods": [
-                 *         "latest"
+                 *         "next"
                  *       ],
-                 *       "note": "Paid by hand"
+                 *       "note": "Paid early, by hand"
                  *     }
                  */
                 "application/json": components["schemas"]["MarkIn"];
@@ -26090,9 +26265,9 @@ export interface operations {
                  * @example {
                  *       "status": "done",
                  *       "periods": [
-                 *         "latest"
+                 *         "next"
                  *       ],
-                 *       "note": "Paid by hand"
+                 *       "note": "Paid early, by hand"
                  *     }
                  */
                 "application/json": components["schemas"]["MarkIn"];

@@ -48,7 +48,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def start_backfill(ref: JobRef, request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
         started = await scoped(request).start(ref, data, key=request.headers.get("idempotency-key"))
-        warn(request, *warn_of_uncertain(started.view.uncertain))
+        warn(request, *started.warnings, *warn_of_uncertain(started.view.uncertain))
         return await concealed_response(
             context, request, backfill_json(started.view), 202, replay_headers(started.replayed)
         )
@@ -62,7 +62,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     async def preview_backfill(ref: JobRef, request: Request) -> Response:
         data = await read_json(request, context.body_limits.body)
-        return json_response(preview_json(*await scoped(request).preview(ref, data)))
+        selections = await scoped(request).preview(ref, data)
+        warn(request, *selections[0].warnings)
+        return json_response(preview_json(*selections))
 
     @app.get(
         _PATH,

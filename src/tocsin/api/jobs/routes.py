@@ -240,7 +240,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.DEFINE)
     async def delete_job(ref: JobRef, request: Request) -> Response:
-        await scoped(request).delete(ref, match=parse_if_match(request))
+        view = await scoped(request).delete(ref, match=parse_if_match(request))
+        warn(request, *view.warnings)
         return Response(status_code=204)
 
     @app.post(
@@ -267,9 +268,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.RESUME)
     async def resume_job(ref: JobRef, request: Request) -> Response:
-        return await job_response(
-            context, request, await scoped(request).resume(ref, match=parse_if_match(request))
-        )
+        view = await scoped(request).resume(ref, match=parse_if_match(request))
+        warn(request, *view.warnings)
+        return await job_response(context, request, view)
 
     @app.post(
         f"{PREFIX}/{{ref}}/skip",

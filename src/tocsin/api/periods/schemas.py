@@ -95,6 +95,16 @@ class PeriodOfJobOut(TypedDict):
     period: JobPeriodOut
 
 
+class EditPreviewOut(TypedDict):
+    """What an edit would do to a job's work."""
+
+    warnings: list[str]
+    repeated_time: Annotated[
+        str | None,
+        Field(description="The run that repeats work. Mark it as skipped after saving."),
+    ]
+
+
 class WorkSummaryOut(TypedDict):
     """How a job is tracked, and its latest period."""
 

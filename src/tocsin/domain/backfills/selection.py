@@ -30,6 +30,7 @@ class Selection:
     unfinished: int = 0
     uncertain: int = 0
     """How many are left out as in progress, and as uncertain. The others are done or waived."""
+    warnings: Sequence[str] = ()
     parent_ids: tuple[str, ...] = ()
     """The jobs whose backfills it would follow."""
 

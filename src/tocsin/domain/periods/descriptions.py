@@ -21,6 +21,7 @@ _WORDS: Mapping[str, str] = {
     Cause.PAUSED_BY_RULE: "An alert rule had paused the job after repeated failures.",
     Cause.EXTRA_RUN: "A run that was started by hand has succeeded since, and may have done this.",
     Cause.BACKFILL_CANCELLED: "Its run failed, and somebody cancelled the backfill or repair.",
+    Cause.MOVED: "An edit moved the run to this time, which had already passed.",
     Reason.MISFIRE: "Tocsin was down or too late at this time, and has no record of a run.",
     Reason.OVERLAP: "It was skipped because the previous run had not finished.",
     Reason.QUEUE_FULL: "It was skipped because too many runs were queued.",

@@ -117,7 +117,7 @@ def list_newest_times(schedule: Schedule, first: Millis, last: Millis, limit: in
 def list_scheduled_keys(
     reader: PeriodReader, job: Job, first: Millis, last: Millis, limit: int
 ) -> Iterator[PeriodKey]:
-    """Yield the periods in ``[first, last]``: the newest ``limit`` of each schedule in that time."""
+    """Yield the periods in ``[first, last]``: the newest ``limit`` of each schedule."""
     for until, schedule in (*reader.list_past_schedules(job), (last, job.spec.schedule)):
         with suppress(ValueError):  # An unknown time zone must not fail the transaction.
             yield from map(PeriodKey, list_newest_times(schedule, first, min(last, until), limit))

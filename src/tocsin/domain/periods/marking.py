@@ -6,7 +6,7 @@ from tocsin.domain.errors import Conflict, InvalidInput
 from tocsin.domain.executions.model import Execution, State, TriggerKind, execution_id
 from tocsin.domain.executions.run_context import update_context
 from tocsin.domain.instant import Millis
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods.chains import find_descendants
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import find_unsettled
@@ -64,8 +64,15 @@ def require_period(reader: PeriodReader, job: Job, period: Period) -> None:
     if not (key.is_regular and (was_due or job.spec.schedule.fires_at(key.time))):
         message = f"{name} does not exist; 'tocsin jobs periods {job.name}' lists the periods"
         raise InvalidInput.of("periods", message, "not_found")
-    if key.time > reader.now and key.time != reader.first_unplanned(job):
+    if key.time > reader.now and key.time != find_next_time(reader, job):
         raise InvalidInput.of("periods", f"{name} is neither past nor the next one")
+
+
+def find_next_time(reader: PeriodReader, job: Job) -> Millis | None:
+    """Return the one future time that can be marked."""
+    if job.status is JobStatus.PAUSED:
+        return job.spec.schedule.next_after(reader.now)
+    return reader.first_unplanned(job)
 
 
 def move_window_start(
@@ -94,7 +101,7 @@ def find_dependent_periods(
     for child in reader.list_children(parent_id, MAX_DESCENDANTS):
         for job, _ in find_descendants(reader, child, MAX_DESCENDANTS) or [(child, [])]:
             unsettled, _ = find_unsettled(reader, job, 0, reader.now, MAX_ENTRIES)
-            upcoming = [PeriodKey(time) for time in [reader.first_unplanned(job)] if time]
+            upcoming = [PeriodKey(time) for time in [find_next_time(reader, job)] if time]
             others = reader.load_periods(job, [*reader.list_entries(job), *upcoming])
             for period in (*unsettled, *others.values()):
                 if period.status in {Status.DONE, Status.SKIPPED} or period.reason is Cause.RUNNING:

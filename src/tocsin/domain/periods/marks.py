@@ -15,6 +15,8 @@ class MarkKind(StrEnum):
     EXTRA_RUN = "extra_run"
     """An extra run succeeded while it was the latest period, and not done."""
     BACKFILL_CANCELLED = "backfill_cancelled"
+    MOVED = "moved"
+    """An edit moved a run that was still to come to this time, which had passed."""
 
 
 class Mark(Value, frozen=True, kw_only=True):

@@ -79,6 +79,9 @@ class PeriodReader(Protocol):
     def has_trigger_url(self, job: Job) -> bool:
         """Whether a job accepts deliveries."""
 
+    def has_deleted_namesake(self, job: Job) -> bool:
+        """Whether a deleted job that is still stored had a job's name."""
+
     def find_running_repair(self, job: Job) -> Backfill | None:
         """Return a job's part of a repair that has not ended."""
 

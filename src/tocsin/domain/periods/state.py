@@ -62,6 +62,7 @@ class Cause(StrEnum):
     MARKED = "marked"
     EXTRA_RUN = "extra_run"
     BACKFILL_CANCELLED = "backfill_cancelled"
+    MOVED = "moved"
 
 
 _STATUS_OF_STATE = {
@@ -223,9 +224,11 @@ def derive_period(job: Job, key: PeriodKey, evidence: Evidence) -> Period:
         return replace(period, state=state, reason=reason, decided_by=run)
     if mark.settles:
         return period if reason is Cause.EXPECTED else apply_mark(period, mark)
-    if period.status is not Status.NOT_DONE:
+    if period.status is Status.NOT_DONE:
+        state = PeriodState.OPEN
+    elif runs or mark.kind is not MarkKind.MOVED:
         return period
-    return replace(period, state=PeriodState.OPEN, reason=Cause(mark.kind), mark=mark)
+    return replace(period, state=state, reason=Cause(mark.kind), mark=mark)
 
 
 def apply_mark(period: Period, mark: Mark) -> Period:

@@ -93,6 +93,8 @@ def is_extra(reader: PeriodReader, job: Job, period: Period) -> bool:
     if not (period.key.trigger_id and period.runs):
         return False
     first = period.runs[-1]
+    if find_window(first):  # No scheduled run does the work of that window again.
+        return False
     if (recorded := (first.context or NO_CONTEXT).extra) is not None:
         return recorded
     if first.is_custom or first.trigger is not TriggerKind.MANUAL:

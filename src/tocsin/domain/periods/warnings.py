@@ -1,17 +1,18 @@
 """Warnings about the periods that a user's action repeats, cancels or leaves undone."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.lifecycle import JobView
 from tocsin.domain.jobs.model import Job, JobStatus, Track
+from tocsin.domain.periods.effects import Effect
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Cause, PeriodState
+from tocsin.domain.periods.state import Cause, Period, PeriodState
 from tocsin.domain.periods.tracking import find_latest_period, find_track
-from tocsin.domain.schedule.zones import format_local_time, local_day
+from tocsin.domain.schedule.zones import format_local_time
 
 
 def warn_of_trigger(reader: PeriodReader, job: Job, run: Execution) -> list[str]:
@@ -48,24 +49,29 @@ def find_dropped(ended: Sequence[Execution], now: Millis) -> set[Millis]:
 
 
 def warn_of_change(
-    before: JobView, after: JobView, dropped: Collection[Millis], now: Millis
+    before: JobView, job: Job, effect: Effect, dropped: Collection[Millis]
 ) -> list[str]:
-    """Warn about a pause, skip or edit, given the result of ``find_dropped``."""
-    job, found = after.job, []
-    if job.status not in {JobStatus.ACTIVE, JobStatus.PAUSED, JobStatus.COMPLETED}:
-        return []
+    """Warn about any change of a job, given the results of ``find_effect`` and ``find_dropped``."""
+    found = []
     with suppress(ValueError):  # An unknown time zone must not fail a stored change.
-        if dropped:
+        if dropped and job.status is not JobStatus.CANCELLED:
             found.append(f"this drops {_name(job, dropped)}, which had not run yet")
-        skipped, last = job.skipped_fire_at, after.last_execution
+        skipped, last = job.skipped_fire_at, before.last_execution
         if skipped and skipped != before.job.skipped_fire_at and last is not None and last.live:
             found.append(
                 f"this skips {_name(job, [skipped])}, but not the unfinished run for "
                 f"{_format(job, last.logical_time)}, which you can cancel"
             )
-        if job.spec.schedule != before.job.spec.schedule:
-            found += _warn_of_new_time(before.job, after, now)
+        found += _describe_effect(job, effect)
     return found
+
+
+def warn_of_namesake(reader: PeriodReader, job: Job, wanted: Sequence[Period]) -> list[str]:
+    """Warn that a backfill reaches into the time of a deleted job with the same name."""
+    early = [period.key.time for period in wanted if period.reason is Cause.BEFORE_CREATION]
+    if not early or not reader.has_deleted_namesake(job):
+        return []
+    return [f"a deleted job was also named {job.name}, and may have done {_name(job, early)}"]
 
 
 def warn_of_uncertain(count: int) -> list[str]:
@@ -79,22 +85,18 @@ def warn_of_uncertain(count: int) -> list[str]:
     ]
 
 
-def _warn_of_new_time(old: Job, after: JobView, now: Millis) -> list[str]:
-    """Warn if today's only run has moved from the past to the future, or the other way."""
-    job, upcoming = after.job, after.next_fire_at
-    first, last = local_day(now, job.spec.schedule.timezone)
-    was, becomes = (
-        [time for time in schedule.preview(first - 1, 2) if time <= last]
-        for schedule in (old.spec.schedule, job.spec.schedule)
-    )
-    if old.status is not JobStatus.ACTIVE or not upcoming or not len(was) == len(becomes) == 1:
-        return []
-    if old.created_at <= was[0] <= now < upcoming <= last:
-        again = _format(job, upcoming)
-        return [f"the job was due today at {_format(job, was[0])}, and runs again at {again}"]
-    if becomes[0] <= now < was[0] and upcoming > last:
-        return [f"the job does not run today, because {_format(job, becomes[0])} has passed"]
-    return []
+def _describe_effect(job: Job, effect: Effect) -> Iterator[str]:
+    if effect.repeat:
+        was, again = (_format(job, time) for time in effect.repeat)
+        yield f"the job was due {effect.span} at {was}, and runs again at {again}"
+    for time in effect.lost:
+        yield f"the job loses a run {effect.span}, because {_format(job, time)} has passed"
+    if count := effect.entries:
+        work = f"{count:,} undone {'period' if count == 1 else 'periods'}"
+        if job.status is JobStatus.DELETED:
+            yield f"this forgets {work}"
+        else:
+            yield f"the job has {work} to repair or mark; see 'tocsin undone {job.name}'"
 
 
 def _name(job: Job, times: Collection[Millis]) -> str:

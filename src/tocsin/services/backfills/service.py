@@ -29,6 +29,7 @@ from tocsin.domain.periods.identity import params_variant
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.reruns import Consent
 from tocsin.domain.periods.series import pack_times
+from tocsin.domain.periods.warnings import warn_of_namesake
 from tocsin.domain.secrets.redaction import mask_sensitive
 from tocsin.services.backfills.schemas import BackfillIn, RepairIn, read_range
 from tocsin.services.common.idempotency import IdempotencyKey
@@ -73,6 +74,7 @@ class RequestedBackfill:
     view: BackfillView
     replayed: bool
     """Whether an earlier request with the same idempotency key created it."""
+    warnings: Sequence[str] = ()
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -156,6 +158,7 @@ class BackfillService(AuditedService[_Store]):
         return RequestedBackfill(
             view=await self._add_children(stored[0]),
             replayed=stored[0].id != backfill.id,
+            warnings=selections[0].warnings,
         )
 
     async def preview_repair(self, ref: str, data: object) -> RequestedRepair:
@@ -355,6 +358,7 @@ class BackfillService(AuditedService[_Store]):
 
         def select(reader: PeriodReader) -> list[Selection]:
             own = select_periods(reader, job, scheduled, variant=variant, consent=consent)
+            own = dataclasses.replace(own, warnings=warn_of_namesake(reader, job, own.wanted))
             if not fields.get("downstream"):
                 return [own]
             downstream = select_downstream(

@@ -13,6 +13,7 @@ from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobChange, JobDefinition
 from tocsin.domain.jobs.model import Job, JobSpec, JobStatus, same_spec
+from tocsin.domain.periods.effects import Effect
 from tocsin.domain.runners import managed_jobs
 from tocsin.domain.schedule import Schedule
 from tocsin.services.calendars.lookup import with_calendar
@@ -207,6 +208,12 @@ class JobService(JobLookup[_Store]):
         same = same_spec(definition.spec, job.spec) and definition.name in {None, job.name}
         return None if same else definition
 
+    async def preview_edit(self, ref: str, data: object) -> tuple[Effect, list[str]]:
+        """Return what a new definition would do to a job's work, and the warnings about it."""
+        view = await self.get(ref)
+        change = await self._plan_replacement(view, view.job.id, data, wake=True)
+        return await self._writer.preview(view, change)
+
     async def _plan_replacement(
         self, view: JobView, ref: str, data: object, wake: bool
     ) -> JobChange | None:
@@ -312,7 +319,7 @@ class JobService(JobLookup[_Store]):
         changes = [lifecycle.plan_delete(view, now=now) for view in views]
         await self._writer.delete_with_runner(runner, views, changes, entry)
 
-    async def delete(self, ref: str, *, match: VersionCondition | None = None) -> None:
+    async def delete(self, ref: str, *, match: VersionCondition | None = None) -> JobView:
         """Delete a job. Its executions are kept until the retention period ends."""
 
         async def decide(view: JobView, now: Millis) -> JobChange | None:
@@ -321,7 +328,7 @@ class JobService(JobLookup[_Store]):
             await ParentFinder(self._store, self._scope).require_no_children(view.job)
             return lifecycle.plan_delete(view, now=now)
 
-        await self._change_with_retry(ref, match, decide, "job.delete")
+        return await self._change_with_retry(ref, match, decide, "job.delete")
 
     async def delete_if_idle(self, ref: str, *, since: Millis, match: VersionCondition) -> None:
         """Delete a job, unless its last execution is unfinished or has ended since an instant."""

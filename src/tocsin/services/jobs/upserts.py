@@ -70,6 +70,7 @@ class UpsertedJob:
     job: Job
     changes: Sequence[str] = ()
     """The fields that differ from before, as dotted paths."""
+    warnings: Sequence[str] = ()
 
 
 Outcome: TypeAlias = UpsertedJob | Exception
@@ -166,7 +167,7 @@ class JobUpserter:
         saved = await self._jobs.put(name, data, match=match, only_new=version == 0)
         if saved.created or before is None:
             return UpsertedJob(result=Result.CREATED, job=saved.view.job)
-        return _replacement_result(before, saved.view.job)
+        return _replacement_result(before, saved.view.job, saved.view.warnings)
 
     async def _create_new_jobs(
         self, numbered: Sequence[tuple[int, dict[str, Any]]], creations: Mapping[str, Creation]
@@ -228,11 +229,11 @@ def _read_item(item: object, *, conditions: bool) -> tuple[str, dict[str, Any], 
     return name, data, version
 
 
-def _replacement_result(old: Job, new: Job) -> UpsertedJob:
+def _replacement_result(old: Job, new: Job, warnings: Sequence[str]) -> UpsertedJob:
     """Build the upsert result for an existing job, listing the fields that changed."""
     changes = _changed_fields(old, new)
     result = Result.UNCHANGED if new.version == old.version else Result.UPDATED
-    return UpsertedJob(result=result, job=new, changes=changes)
+    return UpsertedJob(result=result, job=new, changes=changes, warnings=warnings)
 
 
 def _changed_fields(old: Job, new: Job) -> tuple[str, ...]:

@@ -2,6 +2,7 @@
 
 from collections.abc import AsyncIterator, Callable, Sequence
 from contextlib import suppress
+from functools import partial
 from typing import Any, Protocol
 
 from msgspec import structs
@@ -15,15 +16,17 @@ from tocsin.domain.jobs import lifecycle
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobChange
 from tocsin.domain.jobs.model import Job, JobStatus, Json
+from tocsin.domain.periods.effects import Effect, find_effect, may_have_effect, predict_ended
 from tocsin.domain.periods.warnings import find_dropped, warn_of_change
 from tocsin.services.common.masking import masked_definition, masked_diff
 from tocsin.services.common.scope import AuditedService
 from tocsin.services.jobs.indirect_changes import IndirectChanges, IndirectChangeStore
 from tocsin.services.jobs.namespace_limits import LimitCache
 from tocsin.store.port import JobView, RunnerDeletionStore, StorageLimits
+from tocsin.store.port.periods import PeriodReaderStore
 
 
-class WriterStore(IndirectChangeStore, RunnerDeletionStore, Protocol):
+class WriterStore(IndirectChangeStore, PeriodReaderStore, RunnerDeletionStore, Protocol):
     """What changing jobs needs from the store."""
 
 
@@ -55,7 +58,7 @@ class JobWriter(AuditedService[WriterStore]):
         indirect = await reviewer.review_edit(view.job, change.job, self._namespace_limits)
         if change.job.status is JobStatus.CANCELLED:
             indirect += await reviewer.review_end_of_backfill(view.job)
-        now = self._now()
+        effect, now = await self._find_effect(view.job, change.job), self._now()
         stored: JobChange | None = change
 
         def rebase(fire_at: Millis, last_planned: Millis | None) -> JobChange | None:
@@ -85,7 +88,22 @@ class JobWriter(AuditedService[WriterStore]):
         async for ended in self._continue_change(view.job.id):
             after = lifecycle.view_after_change(after, stored, ended)
             dropped |= find_dropped(ended, now)
-        return structs.replace(after, warnings=warn_of_change(view, after, dropped, now))
+        return structs.replace(after, warnings=warn_of_change(view, after.job, effect, dropped))
+
+    async def preview(self, view: JobView, change: JobChange | None) -> tuple[Effect, list[str]]:
+        """Return the effect that ``save`` would have, and its warnings."""
+        if change is None:
+            return Effect(), []
+        effect, now = await self._find_effect(view.job, change.job), self._now()
+        predict = partial(predict_ended, old=view.job, new=change.job)
+        ended = [*change.closing, *await self._store.read_periods(predict, now=now)]
+        return effect, warn_of_change(view, change.job, effect, find_dropped(ended, now))
+
+    async def _find_effect(self, old: Job, new: Job) -> Effect:
+        if not may_have_effect(old, new):
+            return Effect()
+        read = partial(find_effect, old=old, new=new)
+        return await self._store.read_periods(read, now=self._now())
 
     async def delete_with_runner(
         self, runner: str, views: Sequence[JobView], changes: Sequence[JobChange], entry: AuditEntry

@@ -10,7 +10,7 @@ from tocsin.domain.executions.since_windows import find_time_before
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.identity import PeriodKey
-from tocsin.domain.periods.marking import require_period
+from tocsin.domain.periods.marking import find_next_time, require_period
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.tracking import Entry, find_latest_period
 from tocsin.services.executions.trigger_times import read_period_time
@@ -35,7 +35,7 @@ def read_period(reader: PeriodReader, subject: Job | Monitor, text: str) -> Peri
     time: int | None
     if word == "next":
         time = (
-            reader.first_unplanned(subject)
+            find_next_time(reader, subject)
             if isinstance(subject, Job)
             else schedule.next_after(reader.now)
         )

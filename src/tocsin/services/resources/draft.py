@@ -7,7 +7,10 @@ validation, and sees what it has written before.
 from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import TypeVar
+
+from msgspec import structs
 
 from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.dependencies.graph import Follower
@@ -17,6 +20,7 @@ from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.monitors.model import Monitor
+from tocsin.domain.periods.effects import may_have_effect, predict_ended
 from tocsin.domain.resources.kinds import JOB, MONITOR, DocumentKind
 from tocsin.domain.resources.references import job_references
 from tocsin.services.resources.store import ResourceStore, StoreCall, StoreProxy
@@ -270,7 +274,7 @@ class DraftStore(StoreProxy):
     async def change_job(
         self, job: Job, *, limits: StorageLimits, **_: object
     ) -> Sequence[Execution] | None:
-        """Replace or delete a job."""
+        """Replace or delete a job; return the runs that this would end."""
         before = self._read_jobs[job.id]
         if job.name != before.name and await self._store.find_jobs(job.namespace, [job.name]):
             raise InvalidInput([name_taken_problem(job, "name")])
@@ -279,8 +283,12 @@ class DraftStore(StoreProxy):
         ):
             raise error
         self._jobs[before.name] = job
+        # The former name of a renamed job is free.
+        self._write_job(structs.replace(before, status=JobStatus.DELETED))
         self._write_job(job)
-        return ()
+        if not may_have_effect(before, job):
+            return ()
+        return await self.read_periods(partial(predict_ended, old=before, new=job), now=self._now())
 
     async def continue_change(self, job_id: str, *, now: Millis) -> Sequence[Execution] | None:  # noqa: ARG002
         """Do nothing, because a draft has no executions."""

@@ -27,6 +27,7 @@ from tocsin.domain.schedule import Schedule
 from tocsin.domain.secrets.redaction import MASK
 from tocsin.domain.sources.names import source_tag
 from tocsin.pacing import cooperatively
+from tocsin.services.common.if_match import VersionCondition
 from tocsin.services.common.masking import masked_definition
 from tocsin.services.jobs import schemas as job_schemas
 from tocsin.services.jobs.dependencies import parents_first
@@ -104,6 +105,10 @@ class JobHandler(Handler[Job]):
         for group, start in ((one, at) for one in groups for at in range(0, len(one), BATCH)):
             batch = [pending[index] for index in group[start : start + BATCH]]
             versions = await self._expected_versions([step for step, _ in batch])
+            for step, definition in batch:
+                if step.renamed_from:
+                    await self._rename(step, definition, versions.get(step.name))
+            batch = [(step, definition) for step, definition in batch if not step.renamed_from]
             items = [
                 {**definition, "if_version": versions[step.name]}
                 if step.name in versions
@@ -114,7 +119,7 @@ class JobHandler(Handler[Job]):
             outcomes = await JobUpserter(self._jobs).put(items, creations=creations)
             for (step, _), outcome in zip(batch, outcomes, strict=True):
                 if isinstance(outcome, UpsertedJob):
-                    step.after = _job_resource(outcome.job)
+                    _note_saved(step, outcome.job, outcome.warnings)
                 else:
                     assert isinstance(outcome, TocsinError)  # noqa: S101  # others are raised
                     step.fail(outcome)
@@ -122,6 +127,12 @@ class JobHandler(Handler[Job]):
         warnings = await self._jobs.find_warnings([job for _, job in saved])
         for step, job in saved:
             step.warning = step.warning or warnings.get(job.id)
+
+    async def _rename(self, step: Step[Job], definition: object, version: int | None) -> None:
+        match = VersionCondition(versions=frozenset({version})) if version else None
+        with step.catching():
+            saved = await self._jobs.put(step.ref, definition, match=match)
+            _note_saved(step, saved.view.job, saved.view.warnings)
 
     @override
     def saving_order(self, steps: Sequence[Step[Job]]) -> Iterator[Sequence[Step[Job]]]:
@@ -137,23 +148,33 @@ class JobHandler(Handler[Job]):
         planned = {
             one.name: one.before.stored for one in steps if one.planned_version and one.before
         }
-        followers = [
-            name
+        followers = {
+            job.id: name
             for name, job in planned.items()
-            if job.spec.inherits_schedule or job.spec.schedule.calendar
-        ]
-        for name, job in (await self._jobs.find_by_refs(followers) if followers else {}).items():
+            if job.spec.after or job.spec.schedule.calendar
+        }
+        found = await self._jobs.find_by_refs(list(followers)) if followers else {}
+        wanted = {step.name: step.after.stored.spec for step in steps if step.after}
+        for id_, job in found.items():
+            name = followers[id_]
             old = planned[name].spec
             same_times = (
                 old.inherits_schedule or job.spec.schedule.to_json() == old.schedule.to_json()
             )
-            if same_times and replace(job.spec, schedule=old.schedule) == old:
+            same_parents = len(job.spec.after) == len(old.after) and all(
+                parent in (*old.after, *wanted[name].after) for parent in job.spec.after
+            )
+            if (
+                same_times
+                and same_parents
+                and (replace(job.spec, schedule=old.schedule, after=old.after) == old)
+            ):
                 planned[name] = job
         return {name: job.version for name, job in planned.items()}
 
     @override
-    async def delete(self, name: str) -> None:
-        await self._jobs.delete(name)
+    async def delete(self, name: str) -> str | None:
+        return "; ".join((await self._jobs.delete(name)).warnings) or None
 
     @override
     def deletion_order(self, resources: Sequence[Resource[Job]]) -> Sequence[Resource[Job]]:
@@ -219,6 +240,11 @@ class JobHandler(Handler[Job]):
         await self._jobs.check_references(stored.spec)
 
 
+def _note_saved(step: Step[Job], job: Job, warnings: Sequence[str]) -> None:
+    step.after = _job_resource(job)
+    step.warning = step.warning or "; ".join(warnings) or None
+
+
 def _job_resource(job: Job) -> Resource[Job]:
     return Resource(name=job.name, id=job.id, version=job.version, stored=job)
 
@@ -266,7 +292,7 @@ class MonitorHandler(Handler[MonitorWithState]):
             with step.catching():
                 match = None if step.name in released else step.planned_version
                 saved = await self._monitors.put(
-                    step.name, definition, match=match, creation=step.creation
+                    step.ref, definition, match=match, creation=step.creation
                 )
                 step.after = _monitor_resource(saved.view)
 
@@ -288,7 +314,7 @@ class MonitorHandler(Handler[MonitorWithState]):
                 released.add(step.name)
                 with step.catching():
                     patch = {"ping_id": str(uuid4())}
-                    await self._monitors.patch(step.name, patch, match=step.planned_version)
+                    await self._monitors.patch(step.ref, patch, match=step.planned_version)
         return released
 
     @override

@@ -61,7 +61,9 @@ class Ownership:
 
         A resource that was recreated by hand, or has another owner too, is not among them.
         """
-        defined = {(plural(step.kind), step.name) for step in steps}
+        defined = {
+            (plural(step.kind), name) for step in steps for name in (step.name, step.stored_name)
+        }
         removed = sorted(k for k in self._own if k[:2] not in defined and not self._others_of(k))
         obsolete: list[Step[Any]] = []
         for kind, handler in reversed(list(handlers.items())):
@@ -101,14 +103,13 @@ class Ownership:
 
     def check(self, step: Step[Any], *, take_over: bool) -> Conflict | None:
         """Return the error for a step on another owner's resource, or note what it means."""
-        others = " and ".join(self.other_owners(step.kind, step.name, step.before))
+        others = " and ".join(self.other_owners(step.kind, step.stored_name, step.before))
         if not others or step.error or step.before is None:
             return None
         if self._owner is None:  # Files without an owner claim nothing: this is a manual edit.
             if step.is_change:
-                step.warning = (
-                    f"belongs to the file set {others}, whose next apply undoes this change"
-                )
+                undone = f"belongs to the file set {others}, whose next apply undoes this change"
+                step.warning = "; ".join(filter(None, (step.warning, undone)))
         elif take_over:
             change = Difference(field="(owner)", before=others, after=self._owner)
             step.action, step.differences = StepAction.UPDATE, (change, *step.differences)
@@ -144,9 +145,10 @@ class Ownership:
             if step.after is None:
                 del ids[plural(step.kind), step.name]
                 continue
+            ids.pop((plural(step.kind), step.stored_name), None)
             ids[plural(step.kind), step.name] = step.after.id
             if step.is_change:
-                taken.add(_key(step, step.after))
+                taken.add((plural(step.kind), step.stored_name, step.after.id))
         own = {(*key, id_) for key, id_ in ids.items()}
         records = {self._owner: _by_section(own)} if own != self._stored else {}
         for other in sorted({other for key in taken for other in self._others_of(key)}):

@@ -15,6 +15,7 @@ from tocsin.services.resources.export import keep_ended_parents
 from tocsin.services.resources.handlers import Handlers, make_handlers
 from tocsin.services.resources.import_sources import find_replacing_steps
 from tocsin.services.resources.ownership import Ownership
+from tocsin.services.resources.renames import find_former_names, warn_of_unnamed_renames
 from tocsin.services.resources.saving import delete_resource, save_steps
 from tocsin.services.resources.schemas import ApplyIn
 from tocsin.services.resources.steps import Step, StepAction
@@ -96,6 +97,7 @@ class Planner:
         Some refusals are known only after a step was drafted, and later steps may depend on it.
         """
         wanted = await self._read_steps()
+        await find_former_names(wanted, self._handlers)
         await keep_ended_parents(wanted, self._handlers, self._hidden, self._now)
         await ownership.refuse_renamed(self._handlers, wanted)
         obsolete = await ownership.find_obsolete(self._handlers, wanted)
@@ -213,7 +215,7 @@ class Planner:
     ) -> list[str]:
         if not self._scope.sees_all_jobs:
             return []
-        warnings = []
+        warnings = warn_of_unnamed_renames(steps)
         # Only a change of kind or settings can repair a failing channel.
         repaired = {
             step.name
@@ -277,7 +279,7 @@ async def _draft_deletions(steps: Sequence[Step[Any]], drafted: Handlers) -> Non
     for step in steps:
         if step.action is StepAction.DELETE and not step.error:
             with step.catching():
-                await drafted[step.kind].delete(step.name)
+                step.warning = await drafted[step.kind].delete(step.name)
         if step.error:
             step.action, step.differences, step.warning = StepAction.REFUSE, (), None
 

@@ -65,6 +65,8 @@ class Step(Generic[T]):
     """The resource as the file defines it; ``None`` to delete it."""
     paused: bool = False
     """Whether it is paused if it is created."""
+    renamed_from: str | None = None
+    """The name of ``before``, if the step renames it."""
     before: Resource[T] | None = None
     after: Resource[T] | None = None
     action: StepAction = StepAction.KEEP
@@ -73,6 +75,16 @@ class Step(Generic[T]):
     error: TocsinError | None = None
     takes_ping_id: bool = False
     """Whether it takes another monitor's ping id, which is safe only if no step fails."""
+
+    @property
+    def stored_name(self) -> str:
+        """The resource's name before the step."""
+        return self.renamed_from or self.name
+
+    @property
+    def ref(self) -> str:
+        """What a ``put`` of the definition must address."""
+        return self.before.id if self.before and self.renamed_from else self.name
 
     @property
     def is_change(self) -> bool:
@@ -145,8 +157,8 @@ class Handler(ABC, Generic[T]):
         return ([step] for step in steps if step.definition is not None)
 
     @abstractmethod
-    async def delete(self, name: str) -> None:
-        """Delete a resource."""
+    async def delete(self, name: str) -> str | None:
+        """Delete a resource; return a warning about what is lost with it."""
 
     @abstractmethod
     def export(self, stored: T) -> dict[str, Any]:

@@ -5,6 +5,8 @@ from collections.abc import Awaitable, Callable, Coroutine
 from operator import methodcaller
 from typing import Any, Concatenate, ParamSpec, Protocol, TypeAlias, TypeVar
 
+from tocsin.domain.instant import Millis
+from tocsin.domain.periods.reader import PeriodReader
 from tocsin.services.common.documents import ConfigurationStore
 from tocsin.store.port import (
     BackfillReader,
@@ -21,6 +23,7 @@ from tocsin.store.port import (
     RunnerReader,
     SecretStore,
 )
+from tocsin.store.port.periods import PeriodReaderStore
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -39,6 +42,7 @@ class ResourceStore(
     KeyReader,
     MetadataReader,
     MonitorDefinitionStore,
+    PeriodReaderStore,
     PoolStore,
     RunnerDeletionStore,
     RunnerReader,
@@ -76,6 +80,10 @@ class StoreProxy(ABC):
     @abstractmethod
     async def write(self, call: StoreCall[T]) -> T:
         """Make any other call."""
+
+    async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
+        """Pass on a function that can be pickled."""
+        return await self.read(methodcaller("read_periods", read, now=now))
 
     count_generations_below = _read(ResourceStore.count_generations_below)
     count_monitors = _read(ResourceStore.count_monitors)

@@ -55,14 +55,18 @@ class MarkResult(NamedTuple):
     changed_jobs: list[Job]
 
 
-class PeriodStore(Protocol):
+class PeriodReaderStore(Protocol):
+    """Reading periods."""
+
+    async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
+        """Call a function with a reader of one snapshot, which it must not keep."""
+
+
+class PeriodStore(PeriodReaderStore, Protocol):
     """Access to periods, whose state follows from executions, reports and marks.
 
     Every transaction that changes a period also updates the list of undone work.
     """
-
-    async def read_periods(self, read: Callable[[PeriodReader], T], *, now: Millis) -> T:
-        """Call a function with a reader of one snapshot, which it must not keep."""
 
     async def mark_periods(
         self,

@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import Literal
 
+from msgspec.structs import replace
 from sqlalchemy import Connection, bindparam, delete, select, update
 
 from tocsin.domain.access.audit import AuditEntry
@@ -51,7 +52,7 @@ from tocsin.store.sql.jobs.views import last_planned_fire
 from tocsin.store.sql.periods.marks import begin_pause, end_pause
 from tocsin.store.sql.periods.since_windows import revise_windows
 from tocsin.store.sql.results.finished_runs import record_outcomes
-from tocsin.store.sql.results.undone_work import note_lost_times
+from tocsin.store.sql.results.undone_work import note_lost_times, note_moved_times
 from tocsin.store.sql.stats import counters
 
 NO_STORAGE_LIMITS = StorageLimits(max_jobs=2**62, max_bytes=2**62)
@@ -139,6 +140,8 @@ def change_job(
     record_outcomes(tx, ended)
     if old_spec is not None:
         revise_windows(conn, job, old_spec, now)
+        before = replace(job, spec=old_spec, status=status, skipped_fire_at=old.skipped_fire_at)
+        note_moved_times(tx, before, job, now)
     _record_status(tx, job, status, now, audit)
     _signal_job_change(tx, job, status, now, audit)
     note_job_change(tx, job, old.name, old_spec, now)

@@ -107,7 +107,7 @@ def _prevent_runs(
             tx,
             skip.job,
             if_version=job.version,
-            timer=skip.timer,
+            timer=None if job.is_paused else skip.timer,
             limits=NO_STORAGE_LIMITS,
             now=now,
         )

@@ -52,6 +52,7 @@ from tocsin.store.sql.executions.period_runs import (
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.executions.trigger_bodies import read_body
 from tocsin.store.sql.hooks.tables import job_hooks
+from tocsin.store.sql.jobs.tables import DELETED, jobs
 from tocsin.store.sql.monitors.outages import has_caught_up_after_outage, load_outages
 from tocsin.store.sql.periods.entries import list_entry_keys
 from tocsin.store.sql.periods.evidence import load_first_unplanned, load_periods
@@ -186,6 +187,11 @@ class SqlPeriodReader(PeriodReader):
         if job.id not in self._hooks:
             self.preload_trigger_urls([job.id])
         return self._hooks[job.id]
+
+    @override
+    def has_deleted_namesake(self, job: Job) -> bool:
+        deleted = select(jobs.c.id).where(text(DELETED)).limit(1)
+        return bool(self._conn.scalar(deleted.filter_by(namespace=job.namespace, name=job.name)))
 
     @override
     def find_running_repair(self, job: Job) -> Backfill | None:

@@ -17,9 +17,10 @@ from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Job, JobStatus
 from tocsin.domain.periods import tracking
+from tocsin.domain.periods.effects import find_effect
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import list_scheduled_keys
-from tocsin.domain.periods.marks import Pause
+from tocsin.domain.periods.marks import Mark, MarkKind, Pause
 from tocsin.domain.periods.parents import check_period
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.state import Period, Status
@@ -31,6 +32,7 @@ from tocsin.store.sql.common.upsert import upsert_rows
 from tocsin.store.sql.jobs.streaming import load_jobs
 from tocsin.store.sql.nodes.formats import load_format
 from tocsin.store.sql.periods import entries
+from tocsin.store.sql.periods.marks import save_marks
 from tocsin.store.sql.periods.reader import read_periods_in
 from tocsin.store.sql.periods.tables import (
     PAUSED_BY_RULE,
@@ -140,6 +142,19 @@ def note_lost_times(tx: Transaction, job: Job, pauses: Sequence[Pause], now: Mil
             first = max(pause.began_at, now - tracking.ENTRY_RETENTION, *listed) + 1
             if keys := set(list_scheduled_keys(reader, job, first, now, tracking.MAX_ENTRIES)):
                 tx.periods.note(job.id, keys, now)
+
+
+def note_moved_times(tx: Transaction, old: Job, new: Job, now: Millis) -> None:
+    """Have the runs checked that an edit has moved into the past. A window would include them."""
+    if old.spec.schedule == new.spec.schedule or new.spec.target.uses_since:
+        return
+    effect = find_effect(read_periods_in(tx, now), old, new)
+    lost = [time for time in effect.lost if time > new.created_at]
+    moved_again = Mark(kind=MarkKind.SKIPPED, at=now, by="Tocsin", note="An edit moved the run.")
+    for times, mark in ((lost, Mark(kind=MarkKind.MOVED, at=now)), (effect.restored, moved_again)):
+        if (keys := list(map(PeriodKey, times))) and load_format(tx.conn) >= FORMAT:
+            save_marks(tx.conn, new.id, keys, mark)
+            tx.periods.note(new.id, keys, now)
 
 
 def review_list(tx: Transaction, *, now: Millis) -> None:
