@@ -61,6 +61,7 @@ def test_every_regular_expression_takes_linear_time():
 
 
 WILDCARD_USERS = {
+    "client/sources/inventory.py": "an adapter's own patterns, in its own process",
     "domain/access/sso_role_rules.py": "the patterns are settings, and have only `*`",
     "domain/calls/aws.py": "the patterns are constants",
     "importers/shell/conditions.py": "it limits a pattern's length and classes",

@@ -62,7 +62,7 @@ def test_each_way_to_fail_in_celery_names_its_cause(site, pool):
     causes = {"exhausted": "still busy", "rejected": "malformed", "unknown": "is not registered"}
     if pool != "threads":  # That pool has no time limits.
         causes["overlong"] = "time limit of 1 s"
-    causes["exits"] = "exitcode 3" if pool == "prefork" else "SystemExit(3)"
+    causes["exits"] = "SystemExit: 3" if pool == "prefork" else "SystemExit(3)"
     causes["link_fails"] = "disk full"
     site.worker("--pool", pool)
     site.schedule("beat", " ".join(causes))
