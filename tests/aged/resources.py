@@ -49,6 +49,7 @@ class FullInstallation(Installation):
         self.keys = [
             await self._post(KEYS, name=tag, role="viewer", tags=[tag]) for tag in ("busy", "idle")
         ]
+        await self._post("/api/v1/people", email="ops@example.com", role="viewer")
         await self._post(f"{JOBS}/busy/hook")
         await self._add_reports()
         await self._add_command()
@@ -87,6 +88,7 @@ class FullInstallation(Installation):
             "channels": ["ops"],
             "secrets": ["TOKEN"],
             "limits": ["default"],
+            "people": ["ops@example.com"],
             "keys": [self.keys[0]["id"]],
         }.get(collection, ["busy"])
         if collection in ("executions", "incidents"):

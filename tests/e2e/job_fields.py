@@ -131,6 +131,10 @@ JOBS: Mapping[str, Mapping[str, Any]] = {
         },
     },
     "a-child": {"after": ["parent", {"monitor": "feed"}], "wait": "4h", "target": {"log": "x"}},
+    "with-arguments": {
+        "schedule": {"on_demand": True},
+        "target": {"function": "shop/remind", "arguments": {"user": BIG, "note": None}},
+    },
     "a-standby": {"after": [{"monitor": "feed", "on": "missed"}], "target": {"log": "x"}},
     "into-the-log": {"schedule": {"every": "1d"}, "target": {"log": " {{ job_name }} "}},
 }

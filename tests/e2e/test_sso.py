@@ -127,7 +127,7 @@ def test_an_admin_ends_the_session_of_a_user(visit, proxy, node, provider):
     expect(user.page.get_by_role("button", name="Sign out")).to_be_visible()
     admin = visit(at=proxy)
     page = admin.open("/people")
-    expect(page.get_by_role("row", name="Single sign-on")).to_contain_text("editor in shop")
+    expect(page.get_by_role("row", name="Single sign-on")).to_contain_text("editor in default")
     expect(page.get_by_role("button", name="Invite")).to_be_disabled()
     row = page.get_by_label("Signed-in users").get_by_role("row", name="editor@example.com")
     expect(row).to_be_visible()

@@ -36,6 +36,7 @@ EXEMPTIONS = {
     "It concerns access or the cluster, and no job.": [
         "* /session*",
         "* /keys*",
+        "* /people*",
         "* /cluster/*",
         "* /enrolment-tokens*",
     ],
@@ -43,6 +44,7 @@ EXEMPTIONS = {
         "* /secrets*",
         "* /signing:*",
         "* /credentials*",
+        "Target*.arguments",
     ],
     "It sends a copy of a result, and affects no run or alert.": ["Job*.notify_output"],
     "It changes no run; tests/simulation/periods checks the list.": [
