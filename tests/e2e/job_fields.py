@@ -22,6 +22,7 @@ COMMON = {
     },
     "misfire": {"policy": "all", "grace": "17s", "max": 12},
     "overlap": "queue",
+    "track": "latest",
     "pool": "db",
     "owner": "Team Billing",
     "links": [{"title": "Runbook", "url": "https://example.com/runbook"}],

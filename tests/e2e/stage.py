@@ -7,7 +7,9 @@ are made up. Whatever is shown of the time after that is real.
 import asyncio
 import random
 import sys
-from collections.abc import Mapping
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import asynccontextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -107,6 +109,17 @@ PARTS = (
 )  # fmt: skip
 
 
+def _job_service(store: Store, now: Callable[[], Millis]) -> JobService:
+    return JobService(
+        store=store,
+        bus=Bus(),
+        now=now,
+        new_id=Uuid7(now),
+        limits=StorageLimits(max_jobs=100_000, max_bytes=1_000_000_000),
+        defaults=JobDefaults(),
+    )
+
+
 class Past:
     """Makes the past of a store."""
 
@@ -117,14 +130,7 @@ class Past:
         self._now = now
         self._chance = random.Random(11)
         self._watching = Watching(store, end=now)
-        self._jobs = JobService(
-            store=store,
-            bus=Bus(),
-            now=lambda: self._now,
-            new_id=Uuid7(lambda: self._now),
-            limits=StorageLimits(max_jobs=100_000, max_bytes=1_000_000_000),
-            defaults=JobDefaults(),
-        )
+        self._jobs = _job_service(store, lambda: self._now)
 
     async def make(self) -> None:
         """Create each job at its time, and let everything fire until now."""
@@ -225,16 +231,34 @@ class Past:
         )
 
 
-async def make_past(database: Path, *, base_url: str, now: Millis) -> None:
-    """Fill a new SQLite file; targets are paths below ``base_url``."""
+@asynccontextmanager
+async def _open_store(database: Path) -> AsyncIterator[Store]:
     url = f"sqlite:///{database}"
     databases.migrate(url)
     store = databases.make_store(url, prepare=True, lease_ttl=5_000)
     await store.open()
     try:
-        await Past(store, base_url=base_url, now=now).make()
+        yield store
     finally:
         await store.close()
+
+
+async def make_past(database: Path, *, base_url: str, now: Millis) -> None:
+    """Fill a new SQLite file; targets are paths below ``base_url``."""
+    async with _open_store(database) as store:
+        await Past(store, base_url=base_url, now=now).make()
+
+
+def create_in_the_past(database: Path, age: Millis, jobs: Sequence[Mapping[str, Any]]) -> None:
+    """Add jobs that no node has run since they were created."""
+
+    async def create() -> None:
+        async with _open_store(database) as store:
+            for job in jobs:
+                await _job_service(store, lambda: now_ms() - age).create(job)
+
+    with ThreadPoolExecutor() as pool:  # Playwright's event loop occupies this thread.
+        pool.submit(asyncio.run, create()).result()
 
 
 if __name__ == "__main__":

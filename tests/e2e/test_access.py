@@ -10,6 +10,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
+from tests.e2e.work_dialogs import run_now
 from tests.support.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin
 
 
@@ -205,8 +206,8 @@ def test_copying_works_where_the_browser_has_no_clipboard(
     page.get_by_role("menuitem", name="curl").click()
     expect(page.get_by_text("Copied as curl")).to_be_visible()
     assert "curl -X PUT" in page.evaluate("window.copied")
-    page.get_by_role("button", name="Trigger now").click()
-    expect(page.get_by_text("first triggered")).to_be_visible()
+    run_now(page)
+    expect(page.get_by_text("first started")).to_be_visible()
 
 
 def test_a_page_whose_file_is_gone_leaves_the_frame_standing(

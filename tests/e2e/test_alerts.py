@@ -8,6 +8,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.layout import assert_all_usable, light_or_all
+from tests.e2e.work_dialogs import finish_repair
 from tests.support.process import Receiver, Tocsin, wait_until
 
 PAGES = {
@@ -81,8 +82,9 @@ def test_an_incident_says_what_is_down_and_is_taken_care_of(
     expect(page.get_by_role("region", name="Notifications")).to_contain_text("ops")
     page.get_by_role("button", name="Acknowledge").click()
     expect(page.get_by_text("Acknowledged by first-admin")).to_be_visible()
-    page.get_by_role("button", name="Retry breaks").click()
-    page.get_by_role("alert").get_by_role("link", name="View execution").click()
+    page.get_by_role("button", name="Repair breaks").click()
+    finish_repair(page, 1, "left work undone")
+    page.get_by_role("link", name="View execution").click()
     expect(page).to_have_url(re.compile("/executions/"))
     assert node.get("/incidents/1")["acknowledged_by"] == "first-admin"
 

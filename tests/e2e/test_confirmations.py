@@ -8,6 +8,7 @@ import pytest
 from playwright.sync_api import Page, Route, expect
 
 from tests.e2e.conftest import VisitFactory
+from tests.e2e.work_dialogs import open_run
 from tests.support.process import Receiver, Tocsin, now_ms, rfc3339, wait_until
 from tocsin.domain.instant import DAY
 
@@ -37,21 +38,21 @@ def executions(node: Tocsin, job: str) -> int:
 
 
 def press_trigger(page: Page) -> None:
-    page.get_by_role("button", name="Trigger now").click()
+    page.get_by_role("button", name="Run…").click()
 
 
 def press_t(page: Page) -> None:
-    page.get_by_role("button", name="Trigger now").wait_for()
+    page.get_by_role("button", name="Run…").wait_for()
     page.keyboard.press("t")
 
 
-def press_retry(page: Page) -> None:
-    page.get_by_role("button", name="Retry", exact=True).click()
+def press_repeat(page: Page) -> None:
+    open_run(page, "As on")
 
 
 def press_in_the_list(page: Page) -> None:
     page.locator("[data-job=payout]").get_by_role("button", name="payout").click()
-    page.get_by_role("menuitem", name="Trigger now").click()
+    page.get_by_role("menuitem", name="Run…").click()
 
 
 def press_test_call(page: Page) -> None:
@@ -64,7 +65,7 @@ def press_test_call(page: Page) -> None:
         ("/jobs/payout", press_trigger),
         pytest.param("/jobs/payout", press_t, marks=pytest.mark.exhaustive),
         pytest.param("/jobs?text=payout", press_in_the_list, marks=pytest.mark.exhaustive),
-        pytest.param("/executions/{payout}", press_retry, marks=pytest.mark.exhaustive),
+        pytest.param("/executions/{payout}", press_repeat, marks=pytest.mark.exhaustive),
         pytest.param("/jobs/payout/edit", press_test_call, marks=pytest.mark.exhaustive),
     ],
 )
@@ -76,11 +77,11 @@ def test_a_call_that_may_do_harm_is_asked_for_first(
     press(page)
     dialog = page.get_by_role("dialog")
     expect(dialog).to_contain_text("at most once")
-    dialog.get_by_role("button", name="Cancel").click()
+    dialog.get_by_role("button", name="Close").click()
     expect(dialog).to_have_count(0)
     assert (executions(node, "payout"), receiver.count()) == (before, calls)
     press(page)
-    dialog.get_by_role("button", name=re.compile("Trigger|Retry|Send")).click()
+    dialog.get_by_role("button", name=re.compile("Run now|Repeat|Send")).click()
     receiver.wait_for(calls + 1)
 
 

@@ -1,8 +1,6 @@
 """An operator finishes an incident on a phone; every tap is counted."""
 
 from collections.abc import Iterator
-from datetime import datetime
-from itertools import pairwise
 from typing import Any
 
 import pytest
@@ -85,16 +83,10 @@ def test_an_operator_finishes_an_incident_on_a_phone(
         expect(look.navigate(path).locator(mark)).to_contain_text("Silenced")
 
     look.open("/incidents/1")
-    tap(page, button("Retry all"), button("Retry the latest of each job (2)"))
-    expect(page.get_by_role("heading", level=1)).to_contain_text("Closed")
-    expect(page.get_by_role("dialog")).to_have_count(0)
-    tap(page, button("Retry all"), button("Retry every failure (2)"))
-    wait_until(lambda: len(service.asked) == 9, "all retries have arrived")
-    assert sorted(str(one.body) for one in service.asked[5:7]) == sorted(map(str, failed[2:]))
-    assert sorted(str(one.body) for one in service.asked[7:]) == sorted(map(str, failed[:2]))
-    retries = [one for one in node.get("/executions")["items"] if one["retry_of"]][:2]
-    for later, earlier in pairwise(datetime.fromisoformat(one["due"]) for one in retries):
-        assert (later - earlier).total_seconds() >= 1
+    tap(page, button("Repair 2 jobs"), button("Repair 2 runs"))
+    expect(page.locator("h1")).to_contain_text("Closed")
+    button("Done").tap()
+    assert sorted(str(one.body) for one in service.asked[5:]) == sorted(map(str, failed[2:]))
 
     cause.get_by_role("link", name="View execution").tap()
     page.wait_for_url("**/ns/default/executions/*")

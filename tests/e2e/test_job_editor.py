@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
+from tests.e2e.work_dialogs import open_run
 from tests.support.process import Receiver, Tocsin, wait_until
 
 LOG = {"schedule": {"every": "30d"}, "target": {"log": "x"}}
@@ -29,7 +30,7 @@ def test_stray_typing_neither_runs_nor_pauses(visit: VisitFactory, node: Tocsin)
     for path, word, question in (
         ("/monitors/typed", "backup", "Pause typed?"),
         ("/jobs/typed", "backup", "Pause typed?"),
-        ("/jobs/typed", "t", "Trigger typed?"),
+        ("/jobs/typed", "t", "Run typed"),
     ):
         page = look.navigate(path)
         expect(page.get_by_role("heading", level=1)).to_contain_text("typed")
@@ -41,7 +42,7 @@ def test_stray_typing_neither_runs_nor_pauses(visit: VisitFactory, node: Tocsin)
     assert {node.get(f"/{kind}/typed")["status"] for kind in ("jobs", "monitors")} == {"active"}
     assert node.get("/executions", job="typed")["items"] == []
     page.keyboard.press("t")
-    dialog.get_by_role("button", name="Trigger").click()
+    dialog.get_by_role("button", name="Run now").click()
     wait_until(lambda: node.get("/executions", job="typed")["items"], "it is triggered")
 
 
@@ -121,9 +122,9 @@ def test_a_run_is_repeated_with_its_parameters(visit: VisitFactory, node: Tocsin
     node.create([{"name": "report", **LOG, "params": {"region": {"default": "all"}}}])
     first = node.post("/jobs/report/trigger", {"params": {"region": "north"}}, expect=202)
     page = visit().open(f"/executions/{first['id']}")
-    page.get_by_role("button", name="Run again").click()
+    page.get_by_role("button", name="Run…").click()
     expect(page.get_by_label("region")).to_have_value("north")
-    page.get_by_role("dialog").get_by_role("button", name="Trigger").click()
+    page.get_by_role("dialog").get_by_role("button", name="Run now").click()
     expect(page.get_by_role("link", name="View execution")).to_be_visible()
     runs = node.get("/executions", job="report")["items"]
     assert [run["params"] for run in runs] == [{"region": "north"}] * 2
@@ -136,7 +137,6 @@ def test_the_backfill_of_a_yearly_job_opens_with_a_period(
     job = node.post("/jobs", {"schedule": {"cron": "0 0 1 7 *"}, "target": target})
     page = visit().open(f"/jobs/{job['id']}")
     expect(page.get_by_role("heading", level=1)).to_contain_text("/okActive")  # It has no name.
-    page.get_by_role("button", name="More").click()
-    page.get_by_role("menuitem", name="Backfill").click()
-    expect(page.get_by_role("button", name="Run 1 period")).to_be_enabled()
+    open_run(page, "For a range")
+    expect(page.get_by_role("button", name="Start 1 run")).to_be_enabled()
     expect(page.get_by_role("dialog").get_by_role("alert")).to_have_count(0)

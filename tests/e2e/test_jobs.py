@@ -6,6 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
+from tests.e2e.work_dialogs import finish_repair, run_now
 from tests.support.process import Receiver, Tocsin, wait_until
 
 
@@ -94,7 +95,7 @@ def test_a_test_call_shows_the_whole_answer(
 
 
 @pytest.mark.smoke
-def test_trigger_watch_it_live_and_retry_what_failed(
+def test_trigger_watch_it_live_and_repair_what_failed(
     visit: VisitFactory, node: Tocsin, receiver: Receiver
 ) -> None:
     node.create(
@@ -110,22 +111,21 @@ def test_trigger_watch_it_live_and_retry_what_failed(
     look = visit()
     page = look.open("/jobs/by-hand")
     expect(page.get_by_test_id("live").first).to_contain_text("Live")
-    page.get_by_role("button", name="Trigger now").click()
+    run_now(page)
     # Nobody reloads: the event does it.
     expect(page.get_by_role("region", name="Recent executions")).to_contain_text("503")
     page.get_by_role("link", name="View execution").click()
     expect(page.get_by_role("heading", name="by-hand")).to_contain_text("Failed")
     expect(page.get_by_text("Server error (503)")).to_be_visible()
     expect(page.get_by_text("First byte")).to_be_visible()
-    failed = page.url
     # The receiver fails the first arrival of each execution; told to answer well, it does.
     node.client.patch(
         "/api/v1/jobs/by-hand", json={"target": {"url": receiver.url("/ok")}}
     ).raise_for_status()
-    page.get_by_role("button", name="Retry", exact=True).click()
-    expect(page.get_by_role("heading", name="by-hand")).to_contain_text("Succeeded")
-    assert page.url != failed
-    expect(page.get_by_text("Retry of")).to_be_visible()
+    page.get_by_role("button", name="Repair…").click()
+    finish_repair(page, 1)
+    expect(page.get_by_text("Its work needs no repair")).to_be_visible()
+    expect(page.get_by_role("button", name="Repair…")).to_have_count(0)
 
 
 def test_watch_one_that_takes_its_time_and_cancel_it(

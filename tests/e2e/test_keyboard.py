@@ -148,8 +148,9 @@ def test_from_a_new_job_to_its_retry_by_keys_alone(
     keys.press("Enter")
     expect(page).to_have_url(re.compile("/jobs/walked$"))
     assert node.get("/jobs/walked")["schedule"]["every"] == "1d"
-    go(page, page.get_by_role("button", name="Trigger now"))
-    keys.press("Enter")
+    for name in ("Run…", "Run now"):
+        go(page, page.get_by_role("button", name=name))
+        keys.press("Enter")
     # What the chart shows is said too.
     chart = page.get_by_role(
         "img", name=re.compile("Recent executions: duration with retries from")
@@ -162,12 +163,11 @@ def test_from_a_new_job_to_its_retry_by_keys_alone(
     keys.press("Enter")
     expect(page).to_have_url(re.compile("/executions/"))
     expect(page.get_by_role("heading", name="walked")).to_contain_text("Failed")
-    failed = page.url
-    go(page, page.get_by_role("button", name="Retry", exact=True))
-    keys.press("Enter")
-    expect(page.get_by_text("Retry of")).to_be_visible()
-    assert page.url != failed
-    expect(page.get_by_role("heading", name="walked")).to_contain_text("Failed")
+    for name in ("Repair…", "Repair 1 run"):
+        go(page, page.get_by_role("button", name=name))
+        keys.press("Enter")
+    expect(page.get_by_role("dialog")).to_contain_text("left work undone")
+    expect(page.get_by_role("button", name="Done")).to_be_focused()
 
 
 def focus_problems(page: Page, *, stops: int = 40) -> list[str]:
@@ -257,8 +257,10 @@ def test_a_toast_does_not_cover_the_focus(visit: VisitFactory, failed: str, wind
     look = visit()
     page = look.open(PAGES["job"])
     look.settle()
-    page.get_by_role("button", name="Trigger now").press("Enter")
-    toast = page.get_by_role("alert").filter(has_text="triggered")
+    for name in ("Run…", "Run now"):
+        page.get_by_role("button", name=name).press("Enter")
+    expect(page.get_by_role("dialog")).to_have_count(0)
+    toast = page.get_by_role("alert").filter(has_text="started")
     expect(toast).to_be_visible()
     resize(look, *map(int, window.split("x")))
     assert focus_problems(page) == []

@@ -11,6 +11,7 @@ from playwright.sync_api import Page, expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.layout import assert_all_usable, light_or_all
+from tests.e2e.work_dialogs import finish_repair
 from tests.support.process import WAIT_TIMEOUT, Receiver, Tocsin, clean_environment, wait_until
 
 PAGES = {
@@ -77,7 +78,8 @@ def test_the_overview_shows_what_is_down_and_offers_actions(
     monitor.get_by_role("button", name="Acknowledge").tap()
     expect(monitor).to_contain_text("Acknowledged by")
     before = receiver.count()
-    job.get_by_role("button", name="Retry").tap()
+    job.get_by_role("button", name="Repair").tap()
+    finish_repair(page, 1, "left work undone")
     receiver.wait_for(before + 1)
     # What somebody takes care of comes after what nobody does.
     expect(down.first).to_contain_text("breaks")

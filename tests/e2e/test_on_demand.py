@@ -26,16 +26,16 @@ def test_parameters_and_the_trigger_url(visit: VisitFactory) -> None:
         page.get_by_role("button", name="Create URL").click()
         url = page.locator(".code", has_text="/hooks/").inner_text()
         assert httpx.post(url, json={"customer": 7}, trust_env=False).status_code == 202
-        page.get_by_role("button", name="Trigger now").click()
+        page.get_by_role("button", name="Run…").click()
         dialog = page.get_by_role("dialog")
         dialog.get_by_label("customer").fill("abc")
-        dialog.get_by_role("button", name="Trigger", exact=True).click()
+        dialog.get_by_role("button", name="Run now").click()
         expect(dialog).to_contain_text("Must match the pattern")
         wait_for_transitions(page)
         assert look.violations() == []
         resize(look, 390)
         dialog.get_by_label("customer").fill("42")
-        dialog.get_by_role("button", name="Trigger", exact=True).click()
+        dialog.get_by_role("button", name="Run now").click()
         page.get_by_role("link", name="View execution").click()
         expect(
             page.get_by_role("region", name="Details").get_by_text("customer=42")

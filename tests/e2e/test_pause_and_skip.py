@@ -5,6 +5,7 @@ import re
 import pytest
 from playwright.sync_api import expect
 
+from tests.e2e.work_dialogs import finish_repair, run_now
 from tests.support.process import wait_until
 
 pytestmark = pytest.mark.exhaustive
@@ -35,7 +36,7 @@ def test_a_run_is_skipped_and_a_pause_gets_an_end(visit, node):
     expect(page.get_by_test_id("paused-until")).to_be_hidden()
 
 
-def test_retry_on_an_incident_runs_its_execution_and_not_a_newer_one(visit, node, receiver):
+def test_repair_on_an_incident_runs_its_execution_and_not_a_newer_one(visit, node, receiver):
     target = {"url": receiver.url("/hang"), "timeout": "1s"}
     job = {"name": "invoice", "schedule": {"every": "30d"}, "overlap": "skip", "target": target}
     node.create([job | {"retry": {"max_attempts": 1}}])
@@ -43,8 +44,8 @@ def test_retry_on_an_incident_runs_its_execution_and_not_a_newer_one(visit, node
     node.post("/jobs/invoice/trigger", expect=202)  # Skipped, as the first is still running.
     wait_until(lambda: node.get("/incidents")["items"], "the incident opens")
     page = visit().open("/incidents/1")
-    page.get_by_role("button", name="Retry invoice").click()
-    expect(page.get_by_role("alert").filter(has_text="Retrying invoice")).to_be_visible()
+    page.get_by_role("button", name="Repair invoice").click()
+    finish_repair(page, 1, "left work undone")
     assert node.get("/executions")["items"][0]["retry_of"] == failed
 
 
@@ -75,7 +76,7 @@ def test_the_servers_warnings_about_a_trigger_a_skip_and_an_edit_are_shown(visit
     page = visit().open("/jobs/load")
     page.route(re.compile(r"/api/v1/jobs/[\w-]+(/trigger|/skip)?$"), add_warning)
     warning = page.get_by_role("alert").filter(has_text="Warning")
-    page.get_by_role("button", name="Trigger now").click()
+    run_now(page)
     expect(warning).to_contain_text("Warning about trigger")
     page.get_by_role("button", name="More").click()
     page.get_by_role("menuitem", name="Skip next run").click()

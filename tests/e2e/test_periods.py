@@ -9,6 +9,7 @@ from playwright.sync_api import expect
 
 from tests.e2e.conftest import VisitFactory
 from tests.e2e.layout import CUT_OFF, resize, wait_for_transitions
+from tests.e2e.work_dialogs import finish_repair, run_now, submit
 from tests.support.process import Tocsin, now_ms, rfc3339, wait_until
 from tests.support.service import Answer, Asked, Service, answering
 
@@ -60,14 +61,14 @@ def test_a_failed_chain_is_repaired_from_its_page(
 ) -> None:
     look = visit()
     page = look.open("/jobs/extract")
-    expect(page.locator(MAIN_BUTTON)).to_have_text("Repair")
+    expect(page.locator(MAIN_BUTTON)).to_have_text("Repair…")
     page.get_by_role("button", name="Repair extract").click()
     dialog = page.get_by_role("dialog")
     steps = dialog.get_by_role("list", name="Steps").get_by_role("listitem")
-    expect(steps).to_contain_text(["extract 1 period", "load 2 periods", "report 2 periods"])
+    expect(steps).to_contain_text(["extract 1 run", "load 2 runs", "report 2 runs"])
     wait_for_transitions(page)
     assert look.violations() == []
-    dialog.get_by_role("button", name="Repair 5 periods").click()
+    dialog.get_by_role("button", name="Repair 5 runs").click()
     expect(dialog.get_by_role("status")).to_have_text("The repair has succeeded.")
     expect(dialog.get_by_role("listitem")).to_contain_text(["Succeeded"] * 3)
     calls = [request.path for request in service.asked]
@@ -77,7 +78,7 @@ def test_a_failed_chain_is_repaired_from_its_page(
     dialog.get_by_role("button", name="Done").click()
     expect(page.get_by_role("gridcell", name=": Done.")).to_have_count(6)
     expect(page.get_by_role("region", name="Repair")).to_contain_text("Succeeded")
-    expect(page.locator(MAIN_BUTTON)).to_have_text("Trigger now")
+    expect(page.locator(MAIN_BUTTON)).to_have_text("Run…")
     expect(page.get_by_role("main")).to_be_focused()
 
     runs = node.get("/executions", job="extract")["items"]
@@ -87,33 +88,22 @@ def test_a_failed_chain_is_repaired_from_its_page(
     assert "repair" not in node.post(f"/executions/{runs[0]['id']}/retry", expect=202)
 
 
-def test_the_trigger_of_a_parent_offers_to_run_its_chain(visit: VisitFactory, node: Tocsin) -> None:
-    with answering(lambda _: Answer(200, "ok")) as target:
-        create_chain(node, target, {"cron": f"0 {(datetime.now(UTC).hour + 12) % 24} * * *"})
-        page = visit().open("/jobs/extract")
-        page.get_by_role("button", name="Trigger now").click()
-        expect(page.get_by_role("dialog")).to_contain_text("extract, then load, then report")
-        page.get_by_role("button", name="Run the chain").click()
-        expect(page.get_by_role("gridcell", name=": Done.")).to_have_count(3)
-        assert called_jobs(target) == list(CHAIN)
-        page.get_by_role("button", name="Trigger now").click()
-        page.get_by_role("button", name="Trigger only this job").click()
-        expect(page.get_by_role("gridcell", name=": Done.")).to_have_count(4)
-
-
 def test_the_shortcut_and_the_job_list_offer_the_chain(
     visit: VisitFactory, service: Service
 ) -> None:
     look = visit()
     page = look.open("/jobs/load")
     backfill = page.get_by_role("region", name="Backfill")
-    expect(backfill).to_contain_text("reportBlocked0 of 2 periods succeeded")
+    expect(backfill).to_contain_text("reportBlocked0 of 2 runs succeeded")
     page.keyboard.press("t")
+    chain = page.get_by_role("radio", name="With the jobs that run after it")
+    chain.check()
     expect(page.get_by_role("dialog")).to_contain_text("load, then report")
     page.keyboard.press("Escape")
     look.navigate("/jobs")
     page.get_by_role("button", name="Actions for extract").click()
-    page.get_by_role("menuitem", name="Trigger now").click()
+    page.get_by_role("menuitem", name="Run…").click()
+    chain.check()
     page.get_by_role("button", name="Run the chain").click()
     expect(page).to_have_url(re.compile("/jobs/extract$"))
     wait_until(lambda: called_jobs(service) == list(CHAIN), "the chain has run")
@@ -126,17 +116,17 @@ def test_the_grid_is_used_by_keyboard_and_on_a_phone(
     page = look.open("/jobs/load")
     grid, details = page.get_by_role("grid"), page.get_by_role("region", name="Selected period")
     expect(grid.get_by_role("rowheader")).to_have_text(CHAIN)
-    expect(details).to_contain_text(re.compile(f"Needs repair.*load.*{SECOND}"))
+    expect(details).to_contain_text(re.compile(f"Not done.*load.*{SECOND}"))
     expect(details).to_contain_text("Its run failed: HTTP 500")
     expect(details.get_by_role("list", name="Runs").get_by_role("link")).to_have_count(1)
     tab_stop = grid.locator("[tabindex='0']")
-    expect(tab_stop).to_have_accessible_name(re.compile(f"^load, {SECOND} .*: Needs repair. "))
+    expect(tab_stop).to_have_accessible_name(re.compile(f"^load, {SECOND} .*: Not done. "))
     tab_stop.press("ArrowUp")
     expect(details).to_contain_text(re.compile(f"Done.*extract.*{SECOND}"))
     expect(details.get_by_role("button")).to_have_count(0)
     page.keyboard.press("ArrowLeft")
     expect(tab_stop).to_be_focused()
-    expect(details).to_contain_text(re.compile(f"Needs repair.*extract.*{FIRST}"))
+    expect(details).to_contain_text(re.compile(f"Not done.*extract.*{FIRST}"))
     page.emulate_media(color_scheme="dark")
     resize(look, 390)
     wait_for_transitions(page)
@@ -144,9 +134,22 @@ def test_the_grid_is_used_by_keyboard_and_on_a_phone(
     assert page.evaluate(CUT_OFF) == []
 
     details.get_by_role("button", name="Run this period").click()
-    page.get_by_role("dialog").get_by_role("button", name="Run", exact=True).click()
+    submit(page, f"Run for {FIRST}")
     expect(details).to_contain_text(re.compile(f"Done.*extract.*{FIRST}"))
     assert service.asked[0].path == f"/extract/{FIRST}"
+    tab_stop.press("ArrowDown")
+    details.get_by_role("button", name="Repair this period").click()
+    finish_repair(page, 2)
+    assert [request.path for request in service.asked] == [f"/{job}/{FIRST}" for job in CHAIN]
+
+    tab_stop.press("ArrowRight")
+    details.get_by_role("button", name="Mark this period").click()
+    page.get_by_role("radio", name="Skipped").check()
+    page.get_by_label("Also skip 1 run of report").check()
+    page.get_by_label("Note").fill("A holiday")
+    submit(page, "Mark 1 run as skipped")
+    expect(grid.get_by_role("gridcell", name="marked it as skipped: A holiday")).to_have_count(2)
+    tab_stop.press("ArrowUp")
     tab_stop.press("Enter")
     expect(page.locator("h1")).to_contain_text("extractSucceeded")
 
@@ -159,24 +162,26 @@ def test_a_repair_lists_what_needs_a_decision_and_a_viewer_cannot_start_it(
     page = look.open("/jobs/extract")
     page.get_by_role("button", name="Repair extract").click()
     dialog = page.get_by_role("dialog")
-    decision = dialog.get_by_role("list", name="Decisions").get_by_role("listitem")
-    expect(decision).to_contain_text(re.compile(f"report 2 periods, UTC{FIRST}.*Resume the job"))
+    decision = dialog.get_by_role("list", name="Obstacles").get_by_role("listitem")
+    expect(decision).to_contain_text(re.compile(f"report {FIRST}.*Resume the job"))
     wait_for_transitions(page)
     assert look.violations() == []
-    dialog.get_by_text("Only some days").click()
-    dialog.get_by_label("From").fill(SECOND)
-    expect(dialog.get_by_role("button", name="Repair 1 period")).to_be_enabled()
+    dialog.get_by_role("group", name="extract").get_by_role("checkbox").uncheck()
+    expect(dialog.get_by_role("list", name="Steps")).to_contain_text(f"Includes {FIRST}")
+    for box in dialog.get_by_role("checkbox", name=FIRST).all():
+        box.uncheck()
+    expect(dialog.get_by_role("button", name="Repair 1 run")).to_be_enabled()
 
     key = node.post("/keys", {"name": "reader", "role": "viewer"})["key"]
     page = visit(key=key).open("/jobs/extract")
-    for name in ("Repair extract", "Run this period"):
+    for name in ("Repair extract", "Run this period", "Mark this period"):
         guard = page.locator("[data-tip='Requires the operator role']")
         expect(guard.get_by_role("button", name=name)).to_be_disabled()
-    page.get_by_role("list", name="Runs").get_by_role("link").click()
+    page.get_by_role("list", name="Runs", exact=True).get_by_role("link").click()
     expect(page.locator("h1")).to_contain_text("extractFailed")
 
 
-def test_an_incident_leads_with_the_failed_parent_which_a_trigger_does_not_repair(
+def test_an_incident_leads_with_the_failed_parent_which_needs_a_check_after_an_extra_run(
     visit: VisitFactory, node: Tocsin
 ) -> None:
     with answering(lambda _: Answer(200, "ok")) as service:
@@ -191,40 +196,17 @@ def test_an_incident_leads_with_the_failed_parent_which_a_trigger_does_not_repai
         expect(page.locator(".cause").first).to_contain_text("HTTP 500")
         expect(page.get_by_role("button", name="Repair extract")).to_be_enabled()
 
-        look.navigate("/jobs/extract")
-        page.get_by_role("button", name="Trigger now").click()
-        expect(page.get_by_role("alert").filter(has_text="Warning")).to_contain_text(
-            re.compile("This run does not do the period .*, which needs a repair")
-        )
-        expect(page.get_by_role("gridcell", name=re.compile("Triggered.*Done"))).to_be_visible()
+        run_now(look.navigate("/jobs/extract"))
+        expect(page.get_by_role("gridcell", name=re.compile("On demand.*Done"))).to_be_visible()
         expect(page.get_by_role("region", name="Current problem")).to_have_count(0)
-        expect(page.get_by_role("gridcell", name=re.compile("^load.*Blocked"))).to_be_visible()
-        expect(page.locator(MAIN_BUTTON)).to_have_text("Repair")
+        expect(page.get_by_role("gridcell", name=re.compile("^load.*blocked"))).to_be_visible()
 
         look.navigate("/incidents/1")
         page.get_by_role("button", name="Repair load").click()
-        page.get_by_role("button", name="Repair 3 periods").click()
-        expect(page.locator("h1")).to_contain_text("Closed")
-        expect(page.get_by_role("dialog").get_by_role("listitem")).to_contain_text(
-            ["Succeeded"] * 3
-        )
-        assert called_jobs(service) == ["extract", "extract", *CHAIN]
-
-
-def test_retry_all_does_not_run_the_child_of_a_parent_that_fails_again(
-    visit: VisitFactory, node: Tocsin
-) -> None:
-    def count_ended(job: str) -> int:
-        return sum(bool(run["finished_at"]) for run in node.get("/executions", job=job)["items"])
-
-    with answering(lambda _: Answer(500, "locked")) as service:
-        create_chain(node, service, {"at": rfc3339(now_ms())}, wait="1s")
-        page = visit().open("/incidents")
-        page.get_by_role("link", name="extract and 2 others").click()
-        wait_until(lambda: count_ended("load") and count_ended("report"), "the waits expire")
-        page.get_by_role("button", name="Retry all").click()
         dialog = page.get_by_role("dialog")
-        expect(dialog).to_contain_text("Children wait until their parents have done that period")
-        dialog.get_by_role("button", name="(3)").first.click()
-        wait_until(lambda: count_ended("extract") == count_ended("load") == 2, "the retries end")
-        assert called_jobs(service) == ["extract", "extract"]
+        expect(dialog.get_by_role("list", name="Obstacles")).to_contain_text("select it above")
+        expect(dialog).not_to_contain_text("tocsin jobs")
+        dialog.get_by_role("checkbox", name="Check").check()
+        finish_repair(page, 3)
+        expect(page.locator("h1")).to_contain_text("Closed")
+        assert called_jobs(service) == ["extract", "extract", *CHAIN]

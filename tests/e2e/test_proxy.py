@@ -11,6 +11,7 @@ import pytest
 import trustme
 from playwright.sync_api import expect
 
+from tests.e2e.work_dialogs import run_now
 from tests.manual.pages import blocks
 from tests.support.process import KEY, die_together, free_port, wait_until
 from tests.support.runner_host import Host
@@ -139,7 +140,7 @@ def test_plain_configurations(visit, start_node, tmp_path, path, location):
     location = location.replace("NODE", f"http://127.0.0.1:{node.port}")
     with nginx(tmp_path, f"server {{ listen 127.0.0.1:{port}; {location} }}"):
         page = sign_in(visit, base, "/ns/default/jobs/report").page
-        page.get_by_role("button", name="Trigger").click()
+        run_now(page)
         wait_until(lambda: node.get("/executions")["items"], "the write arrives")
 
 

@@ -60,7 +60,7 @@ def test_a_link_signs_in_and_leaves_no_key_behind(visit: VisitFactory, job: Any)
 def test_a_viewer_is_told_why_not(visit: VisitFactory, job: Any, node: Tocsin) -> None:
     look = visit(key=new_key(node, "viewer")["key"])
     page = look.open("/jobs/guarded")
-    for name in ("Trigger now", "Pause", "Silence"):
+    for name in ("Run…", "Pause", "Silence"):
         expect(page.get_by_role("button", name=name)).to_be_disabled()
     reason = "Requires the operator role"
     guarded = page.locator(f"[data-tip='{reason}']")

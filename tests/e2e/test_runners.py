@@ -86,7 +86,7 @@ def test_a_host_is_set_up_from_the_dialog_and_its_example_becomes_a_job(visit, n
 
         (host.config.with_suffix(".d") / "backup.toml").write_text("")
         expect(page.get_by_test_id("job-warning")).to_contain_text("web-1.backup is retired")
-        expect(page.get_by_role("button", name="Trigger now")).to_be_disabled()
+        expect(page.get_by_role("button", name="Run…")).to_be_disabled()
         browser.navigate("/jobs")
         page.get_by_role("link", name="1 retired job").click()
         expect(page.get_by_role("row", name="web-1.backup")).to_contain_text("Retired")

@@ -6,6 +6,7 @@ import { mayOpen, type SessionOut, SessionProvider, signOut, useSessionQuery } f
 import { Shell } from "./components/Shell";
 import { Toasts } from "./components/Toasts";
 import { DEFAULT_NAMESPACE, hrefOf, namespaceIn, resolveNamespace } from "./lib/namespace";
+import { WorkDialog } from "./work/WorkDialog";
 
 const SignIn = lazy(() => import("./pages/SignIn"));
 
@@ -28,8 +29,9 @@ export function Root() {
     <SessionProvider session={session} namespace={namespace}>
       <LiveProvider>
         <Shell />
-        {/* Inside the router, because toasts contain links. */}
+        {/* Inside the router, because these contain links. */}
         <Toasts />
+        <WorkDialog />
       </LiveProvider>
     </SessionProvider>
   );

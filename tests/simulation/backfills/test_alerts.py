@@ -47,7 +47,9 @@ def test_the_repair_that_the_incident_advises_closes_it():
         await site.backfill()
         await asyncio.sleep(2 * ALERT_WITHIN)
         (problem,) = await site.problems()
-        assert "`tocsin jobs repair load` repeats what failed. " in problem["remedy"]
+        assert (
+            "Repair button or `tocsin jobs repair load` repeats what failed." in problem["remedy"]
+        )
         site.fails = lambda call: False
         await site.api("POST", "/jobs/load/repairs")
         await asyncio.sleep(ALERT_WITHIN)

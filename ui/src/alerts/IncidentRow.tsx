@@ -2,15 +2,15 @@ import { Button } from "@mantine/core";
 import { Link } from "react-router";
 import type { IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { describeSelection } from "../components/applyToEach";
 import { Guarded } from "../components/Guarded";
 import { usePageShortcuts } from "../components/shortcuts";
 import { RelTime, useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
-import { RepairButton, useRepair } from "../periods/useRepair";
+import { WorkButton } from "../work/WorkButton";
 import {
-  canRetry,
   closeReasonLabel,
   describeCondition,
   formatDowntime,
@@ -18,7 +18,6 @@ import {
   jobsToRepair,
 } from "./format";
 import { Links } from "./Links";
-import { RetrySubject } from "./RetryJob";
 import { IncidentMark } from "./Severity";
 import { SilenceMark } from "./Silenced";
 import { useIncident } from "./useIncident";
@@ -70,7 +69,7 @@ function IncidentCondition({ incident }: { incident: IncidentOut }) {
   );
 }
 
-/** The Retry or Repair button, and the Acknowledge button, of an open incident. */
+/** The Repair and Acknowledge buttons of an open incident. */
 export function IncidentActions({
   incident,
   withRepair = true,
@@ -80,16 +79,12 @@ export function IncidentActions({
 }) {
   const { refusal } = useSession();
   const { acknowledge } = useIncident(incident);
-  const [first] = incident.subjects;
   const jobs = jobsToRepair(incident);
-  const repair = useRepair();
   return (
     <div className="entry-actions">
-      {first && canRetry(first) && incident.down_count === 1 && <RetrySubject subject={first} />}
-      {withRepair && jobs.some((job) => !job.alone) && (
-        <RepairButton jobs={jobs} onOpen={repair.open} />
+      {withRepair && jobs.length > 0 && (
+        <WorkButton action="repair" jobs={jobs} of={describeSelection(jobs, "job")} />
       )}
-      {repair.dialog}
       {incident.acknowledged_at ? (
         <span className="dim">
           Acknowledged by {incident.acknowledged_by} <RelTime at={incident.acknowledged_at} />

@@ -2,11 +2,11 @@ import { describe, expect, it } from "vitest";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import {
   byUrgency,
-  canRetry,
   describeCondition,
   formatDowntime,
   incidentTitle,
   jobsToRepair,
+  subjectsToMark,
 } from "./format";
 
 const NOW = Date.parse("2026-12-24T09:00:00Z");
@@ -100,13 +100,13 @@ it("sorts severe and unacknowledged incidents first", () => {
   expect(found.sort(byUrgency).map((incident) => incident.number)).toEqual([4, 3, 2, 5, 1]);
 });
 
-it("offers a retry only for failed and missed runs", () => {
+it("offers a mark only for failed and missed runs", () => {
   const troubles = ["failed", "missed", "overrun", "late"] as const;
-  expect(troubles.filter((trouble) => canRetry({ kind: "job", trouble }))).toEqual([
+  expect(troubles.filter((trouble) => subjectsToMark([subject({ trouble })]).length)).toEqual([
     "failed",
     "missed",
   ]);
-  expect(canRetry({ kind: "monitor", trouble: "failed" })).toBe(false);
+  expect(subjectsToMark([subject({ kind: "component" })])).toEqual([]);
 });
 
 it("measures an open incident from its first failure, and a closed one as the server does", () => {
@@ -120,10 +120,6 @@ describe("a job that its parent holds up", () => {
   const load = subject({ id: "load" });
   const report = subject({ id: "report", name: "report", trouble: "missed", caused_by: ["load"] });
 
-  it("is not offered a retry, which would ignore the parent", () => {
-    expect([load, report].map(canRetry)).toEqual([true, false]);
-  });
-
   const names = (...subjects: SubjectOut[]) => jobsToRepair({ subjects }).map(({ id }) => id);
 
   it("is repaired through that parent, or itself once the parent has recovered", () => {
@@ -131,10 +127,10 @@ describe("a job that its parent holds up", () => {
     expect(names(report, { ...load, recovered_at: "2026-01-01T00:00:00Z" })).toEqual(["report"]);
   });
 
-  it("puts that parent before jobs that failed alone, as does a failed backfill", () => {
+  it("is left out among jobs that failed alone or have a failed backfill", () => {
     const other = subject({ id: "other", name: "other" });
     const slow = subject({ id: "slow", name: "slow", trouble: "overrun" });
     const backfill = subject({ kind: "component", name: "backfill/mail" });
-    expect(names(other, slow, load, report, backfill)).toEqual(["load", "mail", "other"]);
+    expect(names(other, slow, load, report, backfill)).toEqual(["other", "load", "mail"]);
   });
 });

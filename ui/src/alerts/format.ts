@@ -9,6 +9,7 @@ import type {
 import type { Tone } from "../lib/labels";
 import { capitalize, count } from "../lib/text";
 import { compactTime, formatDuration } from "../lib/time";
+import type { Named, Subject } from "../work/requests";
 
 export const SEVERITIES: readonly Severity[] = ["critical", "warning", "info"];
 
@@ -115,7 +116,7 @@ export function notificationTypeLabel(notificationType: string): string {
 
 const COMPONENT_PAGES: Record<string, string> = {
   runner: "/runners",
-
+  undone: "/",
   secret: "/secrets",
 };
 
@@ -123,7 +124,7 @@ const COMPONENT_PAGES: Record<string, string> = {
 export function subjectPath(subject: Pick<SubjectOut, "kind" | "name">): string | null {
   if (subject.kind === "component") {
     const [component = "", name = ""] = subject.name.split("/");
-    if (component === "backfill" || component === "schedule")
+    if (["backfill", "schedule", "dependency"].includes(component))
       return `/jobs/${encodeURIComponent(name)}`;
     return COMPONENT_PAGES[component] ?? null;
   }
@@ -151,44 +152,36 @@ export function formatDowntime(incident: IncidentOut, now: number): string {
   return formatDuration(now - began);
 }
 
-/**
- * Only failed and missed runs of jobs can be retried. Late or slow runs have already started, and
- * the retry of a blocked run would ignore its parents.
- */
-export function canRetry({
-  kind,
-  trouble,
-  caused_by,
-}: Pick<SubjectOut, "kind" | "trouble"> & Partial<SubjectOut>): boolean {
-  return kind === "job" && !caused_by?.length && (trouble === "failed" || trouble === "missed");
+/** Whether a job or monitor has work undone. A late or slow run has already started. */
+function lacksRun({ trouble, recovered_at, caused_by }: SubjectOut): boolean {
+  return (
+    !recovered_at && (trouble === "failed" || trouble === "missed" || Boolean(caused_by?.length))
+  );
 }
 
-/**
- * The jobs whose repairs cover an incident: first those that lead a chain or have a failed
- * backfill, then those that failed alone. A job that another one of them holds up is left out.
- */
-export function jobsToRepair({ subjects }: Pick<IncidentOut, "subjects">): RepairTarget[] {
-  const down = subjects.filter((subject) => !subject.recovered_at);
-  const jobIds = new Set(down.filter(({ kind }) => kind === "job").map(({ id }) => id));
-  const causes = new Set(down.flatMap((subject) => subject.caused_by ?? []));
-  const targets = down.flatMap((subject): RepairTarget[] => {
-    const { kind, id, name, caused_by: parents = [] } = subject;
+/** The jobs whose repairs cover an incident. One that another of them holds up is left out. */
+export function jobsToRepair({ subjects }: Pick<IncidentOut, "subjects">): Named[] {
+  const jobs = subjects.filter((subject) => subject.kind === "job" && lacksRun(subject));
+  const leaders = jobs.filter(({ caused_by }) => !jobs.some(({ id }) => caused_by?.includes(id)));
+  // A component has only its job's name.
+  const backfilled = subjects.flatMap(({ kind, name, recovered_at }) => {
     const [component, job] = name.split("/");
-    // A component has only its job's name, which the API accepts instead of the id.
-    if (kind === "component" && component === "backfill" && job)
-      return [{ id: job, name: job, alone: false }];
-    if (kind !== "job" || parents.some((parent) => jobIds.has(parent))) return [];
-    const alone = parents.length === 0 && !causes.has(id);
-    return alone && !canRetry(subject) ? [] : [{ id, name, alone }];
+    const isFailing = kind === "component" && component === "backfill" && !recovered_at;
+    return isFailing && job && !jobs.some((other) => other.name === job)
+      ? [{ id: job, name: job }]
+      : [];
   });
-  return targets
-    .toSorted((a, b) => Number(a.alone) - Number(b.alone))
-    .filter(({ name }, index, all) => all.findIndex((other) => other.name === name) === index);
+  return [...leaders, ...backfilled];
 }
 
-interface RepairTarget {
-  id: string;
-  name: string;
-  /** Whether a retry of its failed run would do as well. */
-  alone: boolean;
+/** The jobs and monitors of an incident whose work a person may have done or given up. */
+export function subjectsToMark(subjects: readonly SubjectOut[]): Subject[] {
+  return subjects
+    .filter(lacksRun)
+    .flatMap(({ kind, id, name }) => (kind === "component" ? [] : [{ kind, id, name }]));
+}
+
+/** Whether a subject is a warning about the list of undone work. */
+export function isAboutUndoneWork({ kind, name }: SubjectOut): boolean {
+  return kind === "component" && /^(undone|dependency)\//.test(name);
 }

@@ -2,7 +2,7 @@ import { infiniteQueryOptions, keepPreviousData, queryOptions } from "@tanstack/
 import { api, unwrap, unwrapResponse } from "../api/client";
 import { canRefetch, readPage } from "../api/pages";
 import { isMissing } from "../api/problem";
-import type { IncidentRetriesIn, operations, SilenceIn } from "../api/schema";
+import type { operations, SilenceIn } from "../api/schema";
 
 /** The server sends no live events for these resources, so they are polled. */
 const POLL_INTERVAL_MS = 5_000;
@@ -80,8 +80,6 @@ export const incidentMutations = {
         body: { note },
       }),
     ),
-  retry: (ref: string, body: IncidentRetriesIn) =>
-    unwrap(api.POST("/api/v1/incidents/{ref}/retry", { params: { path: { ref } }, body })),
   close: (ref: string, note: string | null) =>
     unwrap(
       api.POST("/api/v1/incidents/{ref}/close", { params: { path: { ref } }, body: { note } }),

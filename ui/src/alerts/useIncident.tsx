@@ -2,12 +2,16 @@ import { notifications } from "@mantine/notifications";
 import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { messageOf } from "../api/problem";
 import type { IncidentOut } from "../api/schema";
+import { useSession } from "../api/session";
 import { askForNote } from "../components/askForNote";
+import { offerMark } from "../work/offers";
+import { subjectsToMark } from "./format";
 import { incidentMutations, incidentQuery } from "./queries";
 
 /** The actions that acknowledge and close an incident, with their dialogs. */
 export function useIncident(incident: IncidentOut) {
   const client = useQueryClient();
+  const { refusal } = useSession();
   const options = {
     onSuccess: (after: IncidentOut) =>
       client.setQueryData(incidentQuery(String(after.number)).queryKey, after),
@@ -46,7 +50,11 @@ export function useIncident(incident: IncidentOut) {
         title: `Close incident ${incident.number}?`,
         text: "Reminders stop, and all channels show it as closed. Another failure opens a new incident. A job that a rule has paused stays paused, in your name.",
         labels: { confirm: "Close incident" },
-        onConfirm: (note) => close.mutate(note),
+        onConfirm: (note) =>
+          close.mutate(note, {
+            onSuccess: () =>
+              refusal("trigger") === null && void offerMark(subjectsToMark(incident.subjects)),
+          }),
       }),
   };
 }

@@ -3,9 +3,9 @@ import type { HistoryFilter } from "../api/queries";
 import { ERROR_KINDS, errorKindLabel } from "../lib/labels";
 import { capitalize } from "../lib/text";
 import { knownValues, useUrlState } from "../lib/useUrlState";
+import { RepairFailed } from "../work/RepairFailed";
 import { ExecutionRows } from "./ExecutionRows";
 import { JobFilter } from "./JobFilter";
-import { RetryFailed } from "./RetryFailed";
 import { StateBadge } from "./State";
 import { TimeRangeInputs } from "./TimeRangeInputs";
 
@@ -95,9 +95,9 @@ export function History({ job: fixedJob, sticky = true }: { job?: string; sticky
             Clear filters
           </Button>
         )}
-        {(states.length === 0 || states.includes("failed")) && (
+        {!fixedJob && (states.length === 0 || states.includes("failed")) && (
           <span className="toolbar-end">
-            <RetryFailed filter={filter} />
+            <RepairFailed filter={filter} />
           </span>
         )}
       </div>

@@ -2,7 +2,7 @@ import { Button, Group, Stack, Text, TextInput } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import type { ReactNode } from "react";
 
-const MAX_NOTE = 500;
+export const MAX_NOTE = 500;
 
 interface NotePrompt {
   title: string;

@@ -29,7 +29,7 @@ export const LIST_KEYS = [
 ] as const;
 
 export const JOB_KEYS = [
-  { keys: ["t"], does: "Trigger job…" },
+  { keys: ["t"], does: "Run job…" },
   { keys: ["p"], does: "Pause or resume…" },
   { keys: ["e"], does: "Edit" },
 ] as const;

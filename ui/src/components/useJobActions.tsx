@@ -1,17 +1,15 @@
 import { Text } from "@mantine/core";
 import { modals } from "@mantine/modals";
 import { useQueryClient } from "@tanstack/react-query";
-import { Link } from "react-router";
 import { jobMutations, queryKeys } from "../api/queries";
-import type { JobOut, JobPauseIn } from "../api/schema";
+import type { JobPauseIn } from "../api/schema";
 import { useSession } from "../api/session";
-import { AT_MOST_ONCE_WARNING } from "../lib/labels";
 import type { Action } from "../lib/permissions";
 import { capitalize, count } from "../lib/text";
+import { openWorkDialog } from "../work/dialog";
+import { offerRepair } from "../work/offers";
 import { applyToEach, describeSelection } from "./applyToEach";
 import { askForNote } from "./askForNote";
-import { askForTrigger } from "./askForTrigger";
-import { confirmIfAtMostOnce } from "./confirmIfAtMostOnce";
 import { confirmShortcut } from "./confirmShortcut";
 import { showActionToast } from "./showActionToast";
 
@@ -19,7 +17,6 @@ export interface JobRef {
   id: string;
   name: string;
   delivery?: string;
-  params?: JobOut["params"];
   paused_until?: string | null;
 }
 
@@ -36,7 +33,7 @@ export const PERMISSIONS: Record<JobAction, Action> = {
 };
 
 const PAST_LABELS: Record<JobAction, string> = {
-  trigger: "triggered",
+  trigger: "started",
   pause: "paused",
   resume: "resumed",
   skip: "set to skip a run",
@@ -44,7 +41,7 @@ const PAST_LABELS: Record<JobAction, string> = {
   remove: "deleted",
 };
 const PROGRESS_LABELS: Record<JobAction, string> = {
-  trigger: "Triggering",
+  trigger: "Starting",
   pause: "Pausing",
   resume: "Resuming",
   skip: "Skipping the next run of",
@@ -59,7 +56,6 @@ const UNDO: Partial<Record<JobAction, JobAction>> = {
 };
 
 const SHORTCUT_EFFECTS = {
-  trigger: "The job runs now. Its schedule is not affected.",
   pause: "No scheduled run starts until the job is resumed.",
   resume: "The job runs on its schedule again.",
 };
@@ -88,27 +84,22 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
     jobs: readonly JobRef[],
     { quiet = false, pause }: { quiet?: boolean; pause?: JobPauseIn } = {},
   ): Promise<void> {
-    let execution: string | undefined;
     const labels = { noun: "job", progress: PROGRESS_LABELS[action], past: PAST_LABELS[action] };
-    const changed = await applyToEach(jobs, labels, async (job) => {
-      const result = await (action === "pause"
+    const changed = await applyToEach(jobs, labels, (job) =>
+      action === "pause"
         ? jobMutations.pause(job.id, { until: job.paused_until ?? null, ...pause })
-        : jobMutations[action](job.id));
-      if (action === "trigger" && result) execution = result.id;
-    });
+        : jobMutations[action](job.id),
+    );
     // A note or an undo repeats the pause, which must keep its end.
     const done = changed.map((job) => (pause?.until ? { ...job, paused_until: pause.until } : job));
     await refresh();
     if (done.length === 0) return;
     onDone?.(action, done);
-    if (!quiet) showSuccessToast(action, done, execution);
+    if (!quiet) showSuccessToast(action, done);
+    if (action === "resume" && refusal("retry") === null) await offerRepair(done);
   }
 
-  function showSuccessToast(
-    action: JobAction,
-    done: readonly JobRef[],
-    execution: string | undefined,
-  ) {
+  function showSuccessToast(action: JobAction, done: readonly JobRef[]) {
     const subject = describeSelection(done, "job");
     const undo = UNDO[action];
     const addNote = () =>
@@ -117,73 +108,43 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
         labels: { confirm: "Save" },
         onConfirm: (note) => note && void run(action, done, { quiet: true, pause: { note } }),
       });
-    showActionToast(
-      `${subject} ${PAST_LABELS[action]}`,
-      {
-        "Add note": action === "pause" && addNote,
-        Undo:
-          undo &&
-          refusal(PERMISSIONS[undo]) === null &&
-          (() => void run(undo, done, { quiet: true })),
-      },
-      (close) =>
-        execution &&
-        done.length === 1 && (
-          <Link className="link" to={`/executions/${execution}`} onClick={close}>
-            View execution
-          </Link>
-        ),
-    );
-  }
-
-  /** Triggers a job with the parameters and date that the user enters, starting from `params`. */
-  function triggerWithOptions(job: JobRef, params?: Record<string, string>): void {
-    askForTrigger(job, params, async (options) => {
-      const execution = await jobMutations.trigger(job.id, options);
-      void refresh();
-      onDone?.("trigger", [job]);
-      showSuccessToast("trigger", [job], execution.id);
+    showActionToast(`${subject} ${PAST_LABELS[action]}`, {
+      "Add note": action === "pause" && addNote,
+      Undo:
+        undo &&
+        refusal(PERMISSIONS[undo]) === null &&
+        (() => void run(undo, done, { quiet: true })),
     });
   }
 
-  /** Runs the action, after confirmation for a deletion, a bulk trigger or an at-most-once job. */
+  /** Runs the action, after a dialog unless it can be undone. */
   function confirmAndRun(action: JobAction, jobs: readonly JobRef[]): void {
-    if (jobs.length === 0) return;
-    const many = jobs.length > 1;
+    const [first] = jobs;
+    if (!first) return;
     if (UNDO[action]) {
       void run(action, jobs);
       return;
     }
     const subject = describeSelection(jobs, "job");
-    if (action === "trigger" && !many && jobs[0]?.params) {
-      triggerWithOptions(jobs[0]);
-      return;
-    }
-    if (action === "trigger" && !many) {
-      const delivery = jobs[0]?.delivery ?? "";
-      confirmIfAtMostOnce(
-        `Trigger ${subject} now?`,
-        "Trigger",
-        delivery,
-        () => void run(action, jobs),
-      );
+    if (action === "trigger" && jobs.length === 1) {
+      openWorkDialog({ action: "run", job: first });
       return;
     }
     const atMostOnceCount = jobs.filter((job) => job.delivery === "at_most_once").length;
     modals.openConfirmModal({
-      title: action === "remove" ? `Delete ${subject}?` : `Trigger ${subject} now?`,
+      title: action === "remove" ? `Delete ${subject}?` : `Run ${subject} now?`,
       children: (
         <Text size="sm">
           {action === "remove"
             ? "Scheduled runs stop and the name can be reused. History is kept until it expires. This cannot be undone."
-            : "Each job runs now. Schedules are not affected."}
+            : "Each job gets an extra run. To make up for runs that failed, choose Repair instead."}
           {action === "trigger" &&
             atMostOnceCount > 0 &&
             ` ${count(atMostOnceCount, "is", "are")} delivered at most once, so a duplicate call may be harmful.`}
         </Text>
       ),
       labels: {
-        confirm: action === "remove" ? "Delete" : "Trigger",
+        confirm: action === "remove" ? "Delete" : "Run now",
         cancel: "Cancel",
       },
       ...(action === "remove" ? { confirmProps: { color: "red.8" } } : {}),
@@ -193,13 +154,13 @@ export function useJobActions(onDone?: (action: JobAction, done: readonly JobRef
 
   /** Runs the action of a keyboard shortcut, always after confirmation. */
   function runFromShortcut(action: keyof typeof SHORTCUT_EFFECTS, job: JobRef): void {
-    const isRisky = action === "trigger" && job.delivery === "at_most_once";
-    const effect = isRisky ? AT_MOST_ONCE_WARNING : SHORTCUT_EFFECTS[action];
-    confirmShortcut(capitalize(action), job.name, effect, () => {
-      if (action === "trigger" && job.params) triggerWithOptions(job);
-      else void run(action, [job]);
-    });
+    confirmShortcut(
+      capitalize(action),
+      job.name,
+      SHORTCUT_EFFECTS[action],
+      () => void run(action, [job]),
+    );
   }
 
-  return { confirmAndRun, run, runFromShortcut, triggerWithOptions };
+  return { confirmAndRun, run, runFromShortcut };
 }

@@ -1,27 +1,31 @@
 import { useQuery } from "@tanstack/react-query";
 import { Link } from "react-router";
 import { executionPageQuery } from "../api/queries";
-import type { GridRowOut, JobOut } from "../api/schema";
+import type { JobOut } from "../api/schema";
 import { Panel } from "../components/Panel";
 import { ClockTime } from "../components/Time";
 import { statusDisplay } from "../lib/labels";
 import { periodOf } from "../lib/runs";
 import { count } from "../lib/text";
-import { countUnrepaired } from "../periods/grid";
 import { PeriodGrid } from "../periods/PeriodGrid";
-import { periodGridQuery } from "../periods/queries";
+import { trackQuery } from "../periods/queries";
+import { choicesQuery } from "../work/requests";
 import { ParentResults, WaitDeadline } from "./ParentWait";
 import { awaitsParents, parentPage } from "./parents";
 import { dependenciesQuery } from "./query";
 
 const WAITING_RUNS = 3;
 
-/** A job's chain by periods, its waiting runs, parents and children. Nothing if it has neither. */
+/** A job's periods, waiting runs, parents and children. Nothing for a plain job. */
 export function JobDependencies({ job }: { job: JobOut }) {
   const { data } = useQuery(dependenciesQuery(job));
   const history = useQuery(executionPageQuery({ job: job.id, limit: 100 }));
-  const grid = useQuery(periodGridQuery(job.id)).data;
-  if (!data || data.parents.length + data.children.length === 0) return null;
+  const hasChildren = Boolean(data?.children.length);
+  const { data: choices = [] } = useQuery({ ...choicesQuery(job.id), enabled: hasChildren });
+  const track = useQuery(trackQuery(job)).data?.track;
+  if (!data) return null;
+  if (data.parents.length === 0 && !hasChildren)
+    return track === "every" && <PeriodGrid key={job.id} jobId={job.id} />;
   const waiting = history.data?.items.filter(awaitsParents).slice(0, WAITING_RUNS) ?? [];
   return (
     <>
@@ -73,7 +77,10 @@ export function JobDependencies({ job }: { job: JobOut }) {
                   <Link className="name cut" to={parentPage({ kind: "job", name: child.name })}>
                     {child.name}
                   </Link>
-                  <ChildState child={child} row={grid?.rows.find(({ id }) => id === child.id)} />
+                  <ChildState
+                    child={child}
+                    undone={choices.filter(({ job_id }) => job_id === child.id).length}
+                  />
                 </li>
               ))}
             </ul>
@@ -85,17 +92,10 @@ export function JobDependencies({ job }: { job: JobOut }) {
 }
 
 /** An active child with undone work must not look healthy. */
-function ChildState({
-  child,
-  row,
-}: {
-  child: Pick<JobOut, "status">;
-  row: GridRowOut | undefined;
-}) {
-  const unrepaired = child.status === "active" ? countUnrepaired(row) : 0;
-  return unrepaired > 0 ? (
+function ChildState({ child, undone }: { child: Pick<JobOut, "status">; undone: number }) {
+  return child.status === "active" && undone > 0 ? (
     <span className="end">
-      <span className="tone-bad">{count(unrepaired, "period needs", "periods need")} repair</span>
+      <span className="tone-bad">{count(undone, "run")} undone</span>
     </span>
   ) : (
     <span className="end">{statusDisplay(child.status).label}</span>

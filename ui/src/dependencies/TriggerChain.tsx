@@ -1,4 +1,4 @@
-import { Button, Group } from "@mantine/core";
+import { Button } from "@mantine/core";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
 import { useState } from "react";
 import { backfillsQuery, previewBackfill, startBackfill } from "../api/backfills";
@@ -13,19 +13,8 @@ import { findLatestPeriod } from "./query";
 
 const LISTED_JOBS = 5;
 
-/** Offers to run a scheduled job's chain, because a plain trigger starts none of its children. */
-export function TriggerChain({
-  job,
-  repairable,
-  onTriggerAlone,
-  onDone,
-}: {
-  job: JobOut;
-  /** Whether the chain has failed work. */
-  repairable: boolean;
-  onTriggerAlone: () => void;
-  onDone: () => void;
-}) {
+/** Runs a scheduled job's chain, because a plain trigger starts none of its children. */
+export function TriggerChain({ job, onDone }: { job: JobOut; onDone: () => void }) {
   const client = useQueryClient();
   const [key] = useState(randomUuid);
   const chain = useQuery({
@@ -52,38 +41,27 @@ export function TriggerChain({
   const unlisted = children.length - LISTED_JOBS;
   return (
     <div className="grid">
-      <div>Other jobs run after {job.name}. Triggering only this job does not start them.</div>
       {chain.isPending && <SkeletonLines count={2} />}
       {preview && period ? (
         <div className="wrap" role="status">
-          <strong>The chain</strong> runs as a backfill of the latest scheduled time,{" "}
-          {formatPeriod(period, preview.timezone)}, even if that has already run:{" "}
-          {[job.name, ...children.slice(0, LISTED_JOBS)].join(", then ")}
+          These run for the latest scheduled time, {formatPeriod(period, preview.timezone)}, even if
+          that has already run: {[job.name, ...children.slice(0, LISTED_JOBS)].join(", then ")}
           {unlisted > 0 && ` and ${count(unlisted, "more job")}`}.{" "}
           {job.delivery === "at_most_once" && AT_MOST_ONCE_WARNING}
         </div>
       ) : (
         chain.isSuccess && (
           <div role="status">
-            {preview ? "The latest period is in progress." : "There is no recent period to run."}
+            {preview
+              ? "The latest run is in progress."
+              : "There is no recent scheduled time to run."}
           </div>
         )
       )}
-      {repairable && <div>To run only what has failed, close this and choose Repair.</div>}
       {error && <ErrorNote error={error} />}
-      <Group gap={8}>
-        <Button
-          size="sm"
-          disabled={!period}
-          loading={start.isPending}
-          onClick={() => start.mutate()}
-        >
-          Run the chain
-        </Button>
-        <Button size="sm" variant="default" onClick={onTriggerAlone}>
-          Trigger only this job
-        </Button>
-      </Group>
+      <Button size="md" disabled={!period} loading={start.isPending} onClick={() => start.mutate()}>
+        Run the chain
+      </Button>
     </div>
   );
 }

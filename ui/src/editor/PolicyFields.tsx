@@ -1,8 +1,11 @@
 import { NativeSelect, TagsInput, Textarea, TextInput } from "@mantine/core";
+import { useQuery } from "@tanstack/react-query";
+import type { JobOut } from "../api/schema";
 import { errorsAt, type JobForm, overlapOf } from "../lib/form";
 import { jsonProblem } from "../lib/json";
 import { POLICY_HELP } from "../lib/labels";
 import { SERVER_DEFAULT } from "../lib/retryConditions";
+import { trackQuery } from "../periods/queries";
 import { PoolInput } from "../pools/PoolInput";
 import { TARGETS } from "../targets";
 import { withCurrentValue } from "./choices";
@@ -70,6 +73,32 @@ export function RepeatField({ form, set }: Omit<Props, "errors">) {
       data={Object.entries(REPEATS).map(([value, { label }]) => ({ value, label }))}
       value={repeats}
       onChange={(event) => set(withRepeats(form, event.currentTarget.value as Repeats))}
+    />
+  );
+}
+
+const AUTOMATIC_TRACK =
+  "Usually yes for a job that sends its date, must not be repeated, is part of a chain, runs monthly or has a trigger URL.";
+
+export function TrackField({ form, set, errors, stored }: Props & { stored: JobOut | null }) {
+  const implied = useQuery(trackQuery(stored)).data?.default_track;
+  const current = implied ? ` (as saved: ${implied === "every" ? "yes" : "no"})` : "";
+  return (
+    <NativeSelect
+      style={{ gridColumn: "span 12" }}
+      label="Does each run matter?"
+      description={POLICY_HELP.track[form.track as "every"] ?? AUTOMATIC_TRACK}
+      data={withCurrentValue(
+        [
+          { value: "", label: `Decide automatically${current}` },
+          { value: "every", label: "Yes, list each one that is not done" },
+          { value: "latest", label: "No, only the latest" },
+        ],
+        form.track,
+      )}
+      value={form.track}
+      error={errorsAt(errors, "track")}
+      onChange={(event) => set({ track: event.currentTarget.value })}
     />
   );
 }

@@ -1,13 +1,13 @@
 import { Link } from "react-router";
-import { canRetry, describeCondition, displayName, subjectPath } from "../alerts/format";
+import { describeCondition, displayName, subjectPath, subjectsToMark } from "../alerts/format";
 import { Links } from "../alerts/Links";
-import { RetrySubject } from "../alerts/RetryJob";
 import { SilenceMark } from "../alerts/Silenced";
 import type { IncidentOut, SubjectOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capitalize } from "../lib/text";
+import { WorkButton } from "../work/WorkButton";
 
 /** A job or monitor in an incident: its condition, owner and links. */
 export function SubjectRow({ subject, incident }: { subject: SubjectOut; incident: IncidentOut }) {
@@ -16,6 +16,11 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
   const down = incident.closed_at === null && subject.recovered_at === null;
   const silence = incident.silences.find((silence) => silence.subject_ids.includes(subject.id));
   const page = subjectPath(subject);
+  // A monitor's mark matters only to the jobs that wait for it.
+  const matters =
+    subject.kind === "job" ||
+    incident.subjects.some((other) => other.caused_by?.includes(subject.id));
+  const markable = down && matters ? subjectsToMark([subject]) : [];
   return (
     <li data-subject={subject.name}>
       <div className="subject-head">
@@ -43,7 +48,7 @@ export function SubjectRow({ subject, incident }: { subject: SubjectOut; inciden
             {subject.owner && <span className="dim wrap">Owner: {subject.owner}</span>}
           </div>
         </div>
-        {down && canRetry(subject) && <RetrySubject subject={subject} />}
+        {markable.length > 0 && <WorkButton action="mark" subjects={markable} of={subject.name} />}
       </div>
     </li>
   );

@@ -6,7 +6,6 @@ import { ApiError } from "../api/problem";
 import type { BackfillIn, BackfillPreviewOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { SkeletonLines } from "../components/Panel";
-import { RepeatUncertain } from "../components/RepeatUncertain";
 import { serverTime } from "../lib/clock";
 import type { Job } from "../lib/definition";
 import { capitalize, count } from "../lib/text";
@@ -21,6 +20,7 @@ const OTHER_DAYS: Record<string, number[]> = { empty: [35, 100, 370], too_large:
 
 interface Props {
   job: Job;
+  hasChildren: boolean;
   onDone: () => void;
 }
 
@@ -46,7 +46,7 @@ async function findFirstRange(job: Job, signal: AbortSignal): Promise<BackfillIn
 }
 
 /** Chooses a range of days, previews its periods, and starts their backfill. */
-export function BackfillForm({ job, onDone }: Props) {
+export function BackfillForm({ job, hasChildren, onDone }: Props) {
   const { data: first } = useQuery({
     queryKey: ["backfill-range", job.id],
     queryFn: ({ signal }) => findFirstRange(job, signal),
@@ -54,7 +54,7 @@ export function BackfillForm({ job, onDone }: Props) {
     gcTime: 0,
   });
   return first ? (
-    <RangeForm job={job} onDone={onDone} first={first} />
+    <RangeForm job={job} hasChildren={hasChildren} onDone={onDone} first={first} />
   ) : (
     <SkeletonLines count={6} />
   );
@@ -70,7 +70,7 @@ function usePreview(job: Job, request: BackfillIn) {
   });
 }
 
-function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
+function RangeForm({ job, hasChildren, onDone, first }: Props & { first: BackfillIn }) {
   const client = useQueryClient();
   const zone = job.schedule.timezone ?? "UTC";
   const [range, setRange] = useState(first);
@@ -110,8 +110,8 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
       }}
     >
       <div>
-        Runs the past periods that are not done, uncertain, waived or in progress: one at a time,
-        oldest first, between the scheduled runs. Both days are included, in the time zone {zone}.
+        Runs the scheduled times that are not done, one at a time and oldest first. This is called a
+        backfill. Both days are included, in the time zone {zone}.
       </div>
       <Group grow>
         <TextInput
@@ -141,17 +141,24 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
         />
       ))}
       <Checkbox
-        label="Also run periods that are done, uncertain, waived or unknown"
+        label="Also run those that are done, may be done, or that somebody skipped"
         checked={request.all ?? false}
         onChange={(event) => change({ all: event.currentTarget.checked })}
       />
-      <Checkbox
-        label="Also run the jobs that wait for these periods"
-        checked={request.downstream ?? false}
-        onChange={(event) => change({ downstream: event.currentTarget.checked })}
-      />
+      {hasChildren && (
+        <Checkbox
+          label="Also run the jobs that run after this one"
+          checked={request.downstream ?? false}
+          onChange={(event) => change({ downstream: event.currentTarget.checked })}
+        />
+      )}
       {uncertain > 0 && (
-        <RepeatUncertain periods={uncertain} checked={repeatUncertain} onChange={changeRepeat} />
+        <Checkbox
+          label={`Repeat ${count(uncertain, "run")} that may have succeeded`}
+          description="The outcome of the call is unknown, so the work may be done twice."
+          checked={repeatUncertain}
+          onChange={(event) => changeRepeat(event.currentTarget.checked)}
+        />
       )}
       {preview.isLoading && <SkeletonLines count={3} />}
       {preview.data && <Preview preview={preview.data} />}
@@ -161,7 +168,7 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
         error && <ErrorNote error={fieldError ? `${capitalize(fieldError)}.` : error} />
       )}
       <Button type="submit" size="md" disabled={total === 0} loading={start.isPending}>
-        {total === 0 ? "Start backfill" : `Run ${count(total, "period")}`}
+        {total === 0 ? "Nothing to run" : `Start ${count(total, "run")}`}
       </Button>
     </form>
   );
@@ -170,24 +177,24 @@ function RangeForm({ job, onDone, first }: Props & { first: BackfillIn }) {
 function Preview({ preview }: { preview: BackfillPreviewOut }) {
   const { total, scheduled, succeeded, unfinished, uncertain, periods, timezone } = preview;
   const leftOut = [
-    succeeded > 0 && `${succeeded.toLocaleString("en")} done or waived`,
+    succeeded > 0 && `${succeeded.toLocaleString("en")} done or skipped`,
     unfinished > 0 && `${unfinished.toLocaleString("en")} in progress`,
-    uncertain > 0 && `${uncertain.toLocaleString("en")} uncertain`,
+    uncertain > 0 && `${uncertain.toLocaleString("en")} that may have succeeded`,
   ].filter(Boolean);
   return (
     <div>
       <div role="status">
         <strong>
-          {total.toLocaleString("en")} of {count(scheduled, "period")} will run.
+          {total.toLocaleString("en")} of {count(scheduled, "scheduled time")} will run.
         </strong>
         {leftOut.length > 0 && ` Left out: ${leftOut.join(", ")}.`}
         {Object.entries(preview.downstream).map(
-          ([name, periods]) => ` Then ${count(periods, "period")} of ${name}.`,
+          ([name, periods]) => ` Then ${count(periods, "run")} of ${name}.`,
         )}
       </div>
       {total > 0 && (
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the keyboard must be able to scroll it
-        <ul className="backfill-periods dim" aria-label="Periods" tabIndex={0}>
+        <ul className="backfill-periods dim" aria-label="Scheduled times" tabIndex={0}>
           {periods.map((period) => (
             <li key={period}>{formatPeriod(period, timezone)}</li>
           ))}

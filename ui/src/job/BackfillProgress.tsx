@@ -32,13 +32,12 @@ export function BackfillSummary({
         {note && `${note} This job: `}
         {total === 0
           ? uncertain > 0
-            ? "No period ran"
-            : "No extra run needed"
-          : `${succeeded.toLocaleString("en")} of ${count(total, "period")} succeeded`}
+            ? "Nothing ran"
+            : "No further run needed"
+          : `${succeeded.toLocaleString("en")} of ${count(total, "run")} succeeded`}
         {failed > 0 && `, ${failed} failed`}
-        {blocked > 0 && `, ${blocked} blocked by a parent`}
-        {uncertain > 0 &&
-          `, ${uncertain} left out as uncertain (another backfill can repeat ${uncertain === 1 ? "it" : "them"})`}
+        {blocked > 0 && `, ${blocked} blocked by an earlier job`}
+        {uncertain > 0 && `, ${uncertain} left out for you to check`}
       </span>
     </>
   );

@@ -15,8 +15,10 @@ import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
 import { DAY } from "../lib/time";
 import { showsAllDone } from "../periods/grid";
-import { periodGridQuery } from "../periods/queries";
+import { listPeriods, periodGridQuery } from "../periods/queries";
 import { formatPeriod } from "../periods/states";
+import { MAX_ENTRIES, type Named } from "../work/requests";
+import { WorkButton } from "../work/WorkButton";
 import { BackfillBar, BackfillSummary, type Progress } from "./BackfillProgress";
 import "./backfill.css";
 
@@ -27,7 +29,7 @@ const MAX_CHILDREN_SHOWN = 5;
 const CHILD_NOTES: Partial<Record<BackfillState, string>> = {
   running: "Later jobs have not finished.",
   failed: "A later job did not succeed.",
-  cancelled: "A later job's backfill was cancelled.",
+  cancelled: "It was cancelled for a later job.",
 };
 
 /** Causes first: jobs that failed themselves, then those that they blocked. */
@@ -49,13 +51,13 @@ function isRepairedSince(backfill: BackfillOut, grid: GridOut): boolean {
 }
 
 /** A job's backfill or repair, while it runs or has failures, and for a day after its end. */
-export function JobBackfill({ jobId }: { jobId: string }) {
-  const items = useQuery(backfillsQuery(jobId)).data?.items ?? [];
+export function JobBackfill({ job }: { job: Named }) {
+  const items = useQuery(backfillsQuery(job.id)).data?.items ?? [];
   const backfill =
     items.find(isRunning) ??
     items.find(isOpen) ??
     items.find((ended) => serverTime.now() - Date.parse(ended.finished_at ?? "") < DAY);
-  const grid = useQuery(periodGridQuery(jobId)).data;
+  const grid = useQuery(periodGridQuery(job.id)).data;
   if (!backfill || (grid && isRepairedSince(backfill, grid))) return null;
   const { failures, children, next_period: next, timezone } = backfill;
   const running = backfill.state === "running";
@@ -64,8 +66,14 @@ export function JobBackfill({ jobId }: { jobId: string }) {
   return (
     <div style={{ marginBottom: 14 }}>
       <Panel
-        title={backfill.repair ? "Repair" : "Backfill"}
-        aside={isOpen(backfill) && <CancelButton backfill={backfill} />}
+        title={backfill.repair ? "Repair" : "Backfill of past dates"}
+        aside={
+          running ? (
+            <CancelButton backfill={backfill} />
+          ) : (
+            isOpen(backfill) && <GiveUp job={job} backfill={backfill} />
+          )
+        }
       >
         <div className="grid" style={{ gap: 8 }}>
           <div className="backfill-status">
@@ -83,7 +91,7 @@ export function JobBackfill({ jobId }: { jobId: string }) {
           </div>
           <BackfillBar parts={[backfill, ...children]} />
           {failures.length > 0 && (
-            <ul className="backfill-failures" aria-label="Failed periods">
+            <ul className="backfill-failures" aria-label="Failed runs">
               {failures.slice(0, MAX_FAILURES_SHOWN).map((one) => (
                 <li key={one.fire_time} className="wrap">
                   <Link className="link num" to={`/executions/${one.execution_id}`}>
@@ -131,6 +139,27 @@ export function JobBackfill({ jobId }: { jobId: string }) {
   );
 }
 
+/** Marks the failed periods as skipped. */
+function GiveUp({ job, backfill }: { job: Named; backfill: BackfillOut }) {
+  const findFailed = async () => {
+    const failed = new Set(backfill.failures.map((failure) => failure.execution_id));
+    const range = { from: backfill.first, to: backfill.last, limit: MAX_ENTRIES };
+    const open = await listPeriods(job, { ...range, state: ["open", "uncertain"] });
+    return open
+      .filter(({ period }) => period.executions.some((run) => failed.has(run.id)))
+      .map(({ period }) => period.id);
+  };
+  return (
+    <WorkButton
+      action="mark"
+      label="Give up…"
+      subjects={[{ ...job, kind: "job" }]}
+      periods={findFailed}
+      status="skipped"
+    />
+  );
+}
+
 function CancelButton({ backfill }: { backfill: BackfillOut }) {
   const { refusal } = useSession();
   const client = useQueryClient();
@@ -141,16 +170,11 @@ function CancelButton({ backfill }: { backfill: BackfillOut }) {
     onSettled: () =>
       client.invalidateQueries({ queryKey: backfillsQuery(backfill.job_id).queryKey }),
   });
-  const running = backfill.state === "running";
-  const label = running
-    ? `Cancel ${backfill.repair ? "repair" : "backfill"}`
-    : "Give up failed periods";
+  const label = `Cancel ${backfill.repair ? "repair" : "backfill"}`;
   const confirm = () =>
     askForNote({
       title: label,
-      text: running
-        ? "The current run is cancelled, and no further one starts."
-        : "They are not run again, and their incident closes.",
+      text: "The current run is cancelled, and no further one starts.",
       labels: { confirm: label, cancel: "Back" },
       danger: true,
       onConfirm: (note) => cancel.mutate(note),

@@ -12,6 +12,7 @@ import type { Job } from "../lib/definition";
 import { asCurl, asJson, asPython, asYaml } from "../lib/export";
 import { POLICY_HELP } from "../lib/labels";
 import { describeRetention } from "../lib/retention";
+import { trackQuery } from "../periods/queries";
 import { poolPage } from "../pools/query";
 import { kindOf, TARGETS } from "../targets";
 import { KEYWORDS } from "../targets/KeywordFields";
@@ -150,6 +151,7 @@ export function JobDefinition({ job }: { job: Job }) {
                 <dd>{job.notify_output.join(", ")}</dd>
               </>
             )}
+            <Tracking job={job} />
             <dt>Misfires</dt>
             <dd>
               {POLICY_HELP.misfire[job.misfire.policy]}{" "}
@@ -180,5 +182,23 @@ export function JobDefinition({ job }: { job: Job }) {
         <TriggerUrl key={job.id} job={job} />
       </div>
     </div>
+  );
+}
+
+function Tracking({ job }: { job: Job }) {
+  const track = useQuery(trackQuery(job)).data?.track;
+  return (
+    track && (
+      <>
+        <dt>Tracking</dt>
+        <dd>
+          {POLICY_HELP.track[track]}{" "}
+          <span className="dim mono">
+            {track}
+            {!job.track && " (automatic)"}
+          </span>
+        </dd>
+      </>
+    )
   );
 }

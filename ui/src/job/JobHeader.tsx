@@ -1,21 +1,20 @@
-import { Button, Menu, Modal } from "@mantine/core";
-import { useDisclosure } from "@mantine/hooks";
+import { Button, Menu } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
 import {
+  IconChecklist,
   IconClockPause,
   IconCopy,
   IconCornerDownRight,
   IconDots,
-  IconHistory,
   IconPencil,
   IconPlayerPause,
   IconPlayerPlay,
   IconPlayerSkipForward,
-  IconPlayerTrackNext,
   IconTool,
   IconTrash,
   IconX,
 } from "@tabler/icons-react";
+import { useQuery } from "@tanstack/react-query";
 import { Link, useNavigate } from "react-router";
 import { Links } from "../alerts/Links";
 import { SilenceMenu } from "../alerts/SilenceMenu";
@@ -26,18 +25,16 @@ import { LinkButton } from "../components/LinkButton";
 import { StatusBadge } from "../components/State";
 import { usePageShortcuts } from "../components/shortcuts";
 import { useJobActions } from "../components/useJobActions";
-import { useChainOffer } from "../dependencies/useChainOffer";
 import { canTrigger } from "../jobs/query";
 import { jobTitle } from "../jobs/title";
 import { copyText } from "../lib/copy";
 import type { Job } from "../lib/definition";
 import { asCurl, asPython, asYaml } from "../lib/export";
 import { useZone } from "../lib/prefs";
-import { hasWorkToRepair } from "../periods/grid";
-import { useLiveGrid } from "../periods/useLiveGrid";
-import { RepairButton, useRepair } from "../periods/useRepair";
 import { refusalToDefine } from "../targets/permissions";
-import { BackfillForm } from "./BackfillForm";
+import { openWorkDialog } from "../work/dialog";
+import { choicesQuery } from "../work/requests";
+import { WorkButton } from "../work/WorkButton";
 import { useDeclaration } from "./useDeclaration";
 
 /** The header of a job's page, with its name, status and actions. */
@@ -46,25 +43,20 @@ export function JobHeader({ job }: { job: Job }) {
   const { refusal } = useSession();
   const connection = useConnection();
   const zone = useZone();
-  const [backfilling, backfillDialog] = useDisclosure();
-  const { confirmAndRun, run, runFromShortcut, triggerWithOptions } = useJobActions((action) => {
+  const { confirmAndRun, run, runFromShortcut } = useJobActions((action) => {
     if (action === "remove") void navigate("/jobs");
   });
 
   const paused = job.status === "paused";
   const pausable = paused || job.status === "active";
   const triggerable = canTrigger(job);
-  const repair = useRepair();
-  const grid = useLiveGrid(job.id);
+  const subject = { kind: "job", id: job.id, name: job.name } as const;
   // A repair omits paused jobs.
+  const mayRepair = triggerable && !paused;
+  const { data: choices } = useQuery({ ...choicesQuery(job.id), enabled: mayRepair });
   const repairable =
-    triggerable &&
-    !paused &&
-    (job.failing_since !== null || (grid !== undefined && hasWorkToRepair(grid, job.id)));
-  const chain = useChainOffer({
-    repairable,
-    onTriggerAlone: () => confirmAndRun("trigger", [job]),
-  });
+    mayRepair &&
+    (job.failing_since !== null || Boolean(choices?.some((choice) => choice.preselected)));
   const path = `/jobs/${encodeURIComponent(job.name)}`;
   const toggleAction = paused ? "resume" : "pause";
   const toggle = () => pausable && confirmAndRun(toggleAction, [job]);
@@ -73,10 +65,7 @@ export function JobHeader({ job }: { job: Job }) {
   const declared = useDeclaration(job);
   const editRefusal = defineRefusal ?? managed ?? declared;
   usePageShortcuts({
-    t: () =>
-      refusal("trigger") === null &&
-      triggerable &&
-      void chain.offer(job, () => runFromShortcut("trigger", job)),
+    t: () => refusal("trigger") === null && triggerable && openWorkDialog({ action: "run", job }),
     p: () => refusal(toggleAction) === null && pausable && runFromShortcut(toggleAction, job),
     e: () => editRefusal === null && void navigate(`${path}/edit`),
   });
@@ -126,19 +115,8 @@ export function JobHeader({ job }: { job: Job }) {
         )}
       </div>
       <div className="actions">
-        {repairable && <RepairButton jobs={[job]} primary onOpen={repair.open} />}
-        <Guarded reason={refusal("trigger")}>
-          {(disabled) => (
-            <Button
-              variant={repairable ? "default" : "filled"}
-              leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
-              disabled={disabled || !triggerable}
-              onClick={() => chain.offer(job)}
-            >
-              Trigger now
-            </Button>
-          )}
-        </Guarded>
+        {repairable && <WorkButton action="repair" jobs={[job]} of={job.name} primary />}
+        <WorkButton action="run" job={job} primary={!repairable} disabled={!triggerable} />
         <Guarded reason={refusal(toggleAction)}>
           {(disabled) => (
             <Button
@@ -182,27 +160,18 @@ export function JobHeader({ job }: { job: Job }) {
           <Menu.Dropdown>
             {refusal("trigger") === null && (
               <Menu.Item
-                leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
+                leftSection={<IconChecklist size={15} aria-hidden="true" />}
                 disabled={!triggerable}
-                onClick={() => triggerWithOptions(job)}
+                onClick={() => openWorkDialog({ action: "mark", subjects: [subject] })}
               >
-                Trigger for a date…
-              </Menu.Item>
-            )}
-            {refusal("retry") === null && (
-              <Menu.Item
-                leftSection={<IconHistory size={15} aria-hidden="true" />}
-                disabled={!triggerable}
-                onClick={backfillDialog.open}
-              >
-                Backfill…
+                Mark…
               </Menu.Item>
             )}
             {refusal("retry") === null && !repairable && (
               <Menu.Item
                 leftSection={<IconTool size={15} aria-hidden="true" />}
                 disabled={!triggerable}
-                onClick={() => repair.open(job)}
+                onClick={() => openWorkDialog({ action: "repair", jobs: [job] })}
               >
                 Repair…
               </Menu.Item>
@@ -276,15 +245,6 @@ export function JobHeader({ job }: { job: Job }) {
           </Menu.Dropdown>
         </Menu>
       </div>
-      <Modal
-        opened={backfilling}
-        onClose={backfillDialog.close}
-        title={`Backfill ${jobTitle(job)}`}
-      >
-        <BackfillForm job={job} onDone={backfillDialog.close} />
-      </Modal>
-      {chain.dialog}
-      {repair.dialog}
     </div>
   );
 }

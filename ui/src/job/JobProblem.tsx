@@ -1,7 +1,6 @@
 import { IconX } from "@tabler/icons-react";
 import { describeCondition } from "../alerts/format";
 import { OpenIncident, useOpenIncident } from "../alerts/OpenIncident";
-import { RetryJob } from "../alerts/RetryJob";
 import type { JobOut } from "../api/schema";
 import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
@@ -39,7 +38,7 @@ export function JobProblem({ job }: { job: JobOut }) {
           </h2>
           {error && <div className="error-line">{error}</div>}
         </div>
-        {incident ? <OpenIncident subject={job.id} /> : <RetryJob id={job.id} />}
+        <OpenIncident subject={job.id} />
       </div>
     </section>
   );

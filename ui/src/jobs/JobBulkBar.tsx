@@ -2,6 +2,7 @@ import {
   IconPlayerPause,
   IconPlayerPlay,
   IconPlayerTrackNext,
+  IconTool,
   IconTrash,
 } from "@tabler/icons-react";
 import type { JobOut } from "../api/schema";
@@ -9,6 +10,7 @@ import { useSession } from "../api/session";
 import { BulkBar } from "../components/BulkBar";
 import type { Selection } from "../components/selection";
 import { type JobAction, PERMISSIONS } from "../components/useJobActions";
+import { openWorkDialog } from "../work/dialog";
 import { canTrigger } from "./query";
 
 /** Each action applies only to the selected jobs whose status allows it. */
@@ -29,7 +31,7 @@ const ACTIONS = [
   },
   {
     action: "trigger",
-    label: "Trigger",
+    label: "Run…",
     Icon: IconPlayerTrackNext,
     allows: canTrigger,
     none: "All selected jobs are cancelled.",
@@ -56,7 +58,18 @@ export function JobBulkBar({
       onClick: () => onAction(action, eligible),
     };
   });
+  const repair = {
+    label: "Repair…",
+    Icon: IconTool,
+    refusal: refusal("retry"),
+    onClick: () => openWorkDialog({ action: "repair", jobs: selection.items }),
+  };
   return (
-    <BulkBar kind="job" selected={selection.items} actions={actions} onClear={selection.clear} />
+    <BulkBar
+      kind="job"
+      selected={selection.items}
+      actions={[repair, ...actions]}
+      onClear={selection.clear}
+    />
   );
 }

@@ -70,7 +70,7 @@ export function RowMenu({
           disabled={refuses("trigger") || !canTrigger(job)}
           onClick={() => act("trigger")}
         >
-          Trigger now
+          Run…
         </Menu.Item>
         {job.status === "paused" ? (
           <Menu.Item

@@ -64,6 +64,7 @@ export interface JobForm extends ContactForm {
   overlap: string;
   pool: string;
   delivery: string;
+  track: string;
   success: string[];
   retention: string;
   success_retention: string;
@@ -106,6 +107,7 @@ export const NEW_JOB: JobForm = {
   overlap: "",
   pool: "",
   delivery: "",
+  track: "",
   success: [],
   retention: "",
   success_retention: "",
@@ -154,6 +156,7 @@ export function jobToForm(job: Job, isSimple: (cron: string) => boolean): JobFor
     overlap: job.overlap,
     pool: job.pool ?? "",
     delivery: job.delivery,
+    track: job.track ?? "",
     success: [...job.success],
     retention: job.retention ?? "",
     success_retention: job.success_retention ?? "",
@@ -226,6 +229,7 @@ export function definitionFrom(form: JobForm): { definition: Definition; errors:
     overlap: overlapOf(form),
     pool: optionalText(form.pool),
     delivery: optionalText(form.delivery),
+    track: optionalText(form.track),
     success: form.success.length ? form.success : undefined,
     retention: optionalText(form.retention),
     success_retention: optionalText(form.success_retention),

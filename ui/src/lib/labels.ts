@@ -52,7 +52,7 @@ export function describeReason(reason: string | null): string {
     lost: "the node was lost during the call",
     upstream: "its parents did not succeed in time",
     not_needed: "the monitor did not miss this run",
-    superseded: "a user started another run for this period",
+    superseded: "a user marked its work, or started another run for it",
   };
   return known[reason as Reason] ?? reason;
 }
@@ -328,6 +328,11 @@ export const POLICY_HELP = {
     latest: "Run the latest misfire and skip older ones.",
     all: "Run all misfires, up to the maximum.",
     skip: "Skip misfires.",
+  },
+  track: {
+    every:
+      "Each run that fails or is lost stays under “Undone work” until it is repaired or marked.",
+    latest: "The next success makes up for earlier failures, as for a backup or a poll.",
   },
   delivery: {
     at_least_once: "Retry if delivery is uncertain. Duplicates are possible.",

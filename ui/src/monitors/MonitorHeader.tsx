@@ -16,6 +16,7 @@ import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { PauseNote } from "../components/PauseNote";
 import { usePageShortcuts } from "../components/shortcuts";
+import { WorkButton } from "../work/WorkButton";
 import { PauseMenu } from "./PauseMenu";
 import { monitorPath } from "./paths";
 import { useMonitorActions } from "./useMonitorActions";
@@ -74,6 +75,12 @@ export function MonitorHeader({ monitor }: { monitor: MonitorOut }) {
                 </Button>
               )}
             </Guarded>
+          )}
+          {(monitor.schedule?.cron || monitor.schedule?.oncalendar) && (
+            <WorkButton
+              action="mark"
+              subjects={[{ kind: "monitor", id: monitor.id, name: monitor.name }]}
+            />
           )}
           <Guarded reason={toggleRefusal}>
             {(disabled) =>

@@ -2,7 +2,6 @@ import { IconX } from "@tabler/icons-react";
 import { Link } from "react-router";
 import { byUrgency, describeCondition } from "../alerts/format";
 import { IncidentRow } from "../alerts/IncidentRow";
-import { RetryJob } from "../alerts/RetryJob";
 import { SilenceMark } from "../alerts/Silenced";
 import { useSilences } from "../alerts/useSilences";
 import type { ActiveSilenceOut, IncidentOut, JobOut } from "../api/schema";
@@ -10,6 +9,7 @@ import { useTicking } from "../components/Time";
 import { serverTime } from "../lib/clock";
 import { useZone } from "../lib/prefs";
 import { capitalize, count } from "../lib/text";
+import { WorkButton } from "../work/WorkButton";
 
 const MAX_ROWS = 10;
 
@@ -80,7 +80,7 @@ function FailingJob({ job, silence }: { job: JobOut; silence: ActiveSilenceOut |
         {last?.error && <div className="dim cut">{last.error}</div>}
       </div>
       <div className="entry-actions">
-        <RetryJob id={job.id} />
+        <WorkButton action="repair" jobs={[job]} of={job.name} />
       </div>
     </li>
   );

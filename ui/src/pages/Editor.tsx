@@ -23,6 +23,7 @@ import {
   RepeatField,
   RetryFields,
   retrySummary,
+  TrackField,
 } from "../editor/PolicyFields";
 import { SchedulePreview, useSchedulePreview, withPreviewErrors } from "../editor/Preview";
 import { JOB } from "../editor/resource";
@@ -81,7 +82,7 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
         <div className="page-head">
           <h1>{stored.name} is defined in code</h1>
         </div>
-        <p>{declared} You can still pause and trigger it.</p>
+        <p>{declared} You can still pause and run it.</p>
         <LinkButton to={`/jobs/${stored.name}`}>Open the job</LinkButton>
       </>
     );
@@ -153,11 +154,10 @@ function JobEditor({ editor, title }: { editor: Editor<JobForm, JobOut>; title?:
           )}
         </CurlImport>
       </Section>
-      {TARGETS[form.target.kind].mayTimeOut && (
-        <Section>
-          <RepeatField form={form} set={set} />
-        </Section>
-      )}
+      <Section>
+        {TARGETS[form.target.kind].mayTimeOut && <RepeatField form={form} set={set} />}
+        <TrackField form={form} set={set} errors={errors} stored={stored} />
+      </Section>
       <Advanced
         title="Parameters"
         summary={form.params.map((row) => row.name).join(", ") || "None"}

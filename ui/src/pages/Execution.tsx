@@ -1,8 +1,8 @@
 import { Button } from "@mantine/core";
 import { notifications } from "@mantine/notifications";
-import { IconArrowBack, IconBan, IconNote, IconRefresh } from "@tabler/icons-react";
+import { IconArrowBack, IconBan, IconNote } from "@tabler/icons-react";
 import { useMutation, useQuery, useQueryClient } from "@tanstack/react-query";
-import { Link, useNavigate, useParams } from "react-router";
+import { Link, useParams } from "react-router";
 import { ApiError, messageOf } from "../api/problem";
 import { executionQuery, jobMutations, queryKeys, sentRequestQuery } from "../api/queries";
 import type { ExecutionOut } from "../api/schema";
@@ -14,13 +14,12 @@ import { Guarded } from "../components/Guarded";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { StateBadge } from "../components/State";
 import { ClockTime, RelTime } from "../components/Time";
-import { useRetry } from "../components/useRetry";
 import { ParentResults, WaitDeadline } from "../dependencies/ParentWait";
 import { Failure } from "../execution/Failure";
 import { OpenAttempt } from "../execution/OpenAttempt";
 import { Output } from "../execution/Output";
-import { RunAgain } from "../execution/RunAgain";
 import { Statistics } from "../execution/Statistics";
+import { WorkActions, WorkNote } from "../execution/WorkActions";
 import { describeReason, shownState, stateDisplay } from "../lib/labels";
 import { useZone } from "../lib/prefs";
 import { formatParams, periodOf } from "../lib/runs";
@@ -92,6 +91,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
       </div>
 
       <div className="grid">
+        <WorkNote execution={execution} />
         <Failure execution={execution} />
         {latest?.waiting_for && <div className="note warn">Waiting for {latest.waiting_for}.</div>}
         {latest?.warning && <div className="note warn">{capitalize(latest.warning)}</div>}
@@ -191,7 +191,7 @@ function ExecutionView({ execution }: { execution: ExecutionOut }) {
                   </Link>{" "}
                   <span className="dim">version {execution.job_version}</span>
                 </dd>
-                <dt>Period</dt>
+                <dt>Runs for</dt>
                 <dd>
                   <ClockTime at={periodOf(execution)} />
                 </dd>
@@ -281,12 +281,10 @@ function isCancelling(execution: ExecutionOut): boolean {
 
 function Actions({ execution }: { execution: ExecutionOut }) {
   const client = useQueryClient();
-  const navigate = useNavigate();
   const { refusal } = useSession();
   const live = execution.finished_at === null;
   const showError = (error: unknown) =>
     notifications.show({ color: "red", title: "Action failed", message: messageOf(error) });
-  const retry = useRetry(execution, (created) => void navigate(`/executions/${created.id}`));
   const cancel = useMutation({
     mutationFn: ({ force, note }: { force?: true; note?: string | null }) =>
       jobMutations.cancel(execution.id, force, note),
@@ -320,10 +318,10 @@ function Actions({ execution }: { execution: ExecutionOut }) {
       >
         History
       </Button>
-      {execution.params && <RunAgain execution={execution} />}
-      <Guarded reason={refusal(live ? "cancel" : "retry")}>
-        {(disabled) =>
-          live ? (
+      <WorkActions execution={execution} />
+      {live && (
+        <Guarded reason={refusal("cancel")}>
+          {(disabled) => (
             <Button.Group>
               <Button
                 color="red.8"
@@ -347,18 +345,9 @@ function Actions({ execution }: { execution: ExecutionOut }) {
                 </Button>
               )}
             </Button.Group>
-          ) : (
-            <Button
-              leftSection={<IconRefresh size={15} aria-hidden="true" />}
-              loading={retry.pending}
-              disabled={disabled}
-              onClick={retry.start}
-            >
-              Retry
-            </Button>
-          )
-        }
-      </Guarded>
+          )}
+        </Guarded>
+      )}
     </div>
   );
 }

@@ -7,6 +7,7 @@ import {
   closeReasonLabel,
   formatDowntime,
   incidentTitle,
+  isAboutUndoneWork,
   jobsToRepair,
   severityDisplay,
 } from "../alerts/format";
@@ -18,6 +19,7 @@ import { useIncident } from "../alerts/useIncident";
 import { isMissing } from "../api/problem";
 import type { IncidentOut } from "../api/schema";
 import { useSession } from "../api/session";
+import { describeSelection } from "../components/applyToEach";
 import { ErrorNote } from "../components/ErrorNote";
 import { Guarded } from "../components/Guarded";
 import { Panel, SkeletonLines } from "../components/Panel";
@@ -25,14 +27,14 @@ import { usePageShortcuts } from "../components/shortcuts";
 import { ClockTime, RelTime, useTicking } from "../components/Time";
 import { CausePanel } from "../incident/CausePanel";
 import { NotifiedPanel } from "../incident/NotifiedPanel";
-import { RetryAll } from "../incident/RetryAll";
 import { SubjectRow } from "../incident/SubjectRow";
 import { TimelinePanel } from "../incident/TimelinePanel";
 import { serverTime } from "../lib/clock";
 import { count } from "../lib/text";
 import { DAY } from "../lib/time";
 import { useTitle } from "../lib/useTitle";
-import { RepairButton, useRepair } from "../periods/useRepair";
+import { UndoneWork } from "../work/UndoneWork";
+import { WorkButton } from "../work/WorkButton";
 import { NotFound } from "./NotFound";
 
 export default function Incident() {
@@ -75,6 +77,7 @@ function IncidentView({ incident }: { incident: IncidentOut }) {
         <div className="grid cols-main incident">
           <div className="grid">
             <CausePanel incident={incident} />
+            <RemainingWork incident={incident} />
             <Affected incident={incident} />
             <TimelinePanel incident={incident} />
           </div>
@@ -95,7 +98,7 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
   const open = incident.closed_at === null;
   const down = incident.subjects.filter((subject) => subject.recovered_at === null);
   const downtime = useTicking(() => formatDowntime(incident, serverTime.now()));
-  const repair = useRepair();
+  const jobs = jobsToRepair(incident);
   usePageShortcuts({ a: () => open && !reason && acknowledge.mutate() });
   return (
     <div className="page-head">
@@ -137,19 +140,17 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
             )}
           </Guarded>
         )}
-        {open && (
-          <RepairButton
-            jobs={jobsToRepair(incident)}
+        {open && jobs.length > 0 && (
+          <WorkButton
+            action="repair"
+            jobs={jobs}
+            of={describeSelection(jobs, "job")}
             primary={Boolean(incident.acknowledged_at)}
-            onOpen={repair.open}
           />
         )}
         {open && down.length > 0 && (
           <SilenceMenu target={{ kind: "incident", id: incident.id }} subjects={down} />
         )}
-        {incident.subjects.some(
-          (subject) => subject.kind === "job" && subject.trouble === "failed",
-        ) && <RetryAll incident={incident} />}
         {open && (
           <Guarded reason={reason}>
             {(disabled) => (
@@ -160,9 +161,15 @@ function IncidentHeader({ incident }: { incident: IncidentOut }) {
           </Guarded>
         )}
       </div>
-      {repair.dialog}
     </div>
   );
+}
+
+/** The list to which a warning or a recovery message refers. */
+function RemainingWork({ incident: { subjects, closed_at } }: { incident: IncidentOut }) {
+  if (subjects.some(isAboutUndoneWork)) return <UndoneWork />;
+  const [job, another] = subjects.filter(({ kind }) => kind === "job");
+  return closed_at && job && <UndoneWork job={another ? undefined : job.id} />;
 }
 
 function Acknowledged({ incident }: { incident: IncidentOut }) {

@@ -19,6 +19,8 @@ import { jobTitle } from "../jobs/title";
 import type { Job as JobRead } from "../lib/definition";
 import { useTitle } from "../lib/useTitle";
 import { oneOf, useUrlState } from "../lib/useUrlState";
+import { useLiveGrid } from "../periods/useLiveGrid";
+import { UndoneWork } from "../work/UndoneWork";
 import { NotFound } from "./NotFound";
 
 const TABS = ["overview", "history", "definition"] as const;
@@ -46,6 +48,7 @@ export default function Job() {
 function JobView({ job }: { job: JobRead }) {
   const [params, change] = useUrlState();
   const { run } = useJobActions();
+  useLiveGrid(job.id);
   const tab = oneOf(params.get("tab"), TABS);
   return (
     <>
@@ -59,7 +62,8 @@ function JobView({ job }: { job: JobRead }) {
       <JobBlockers job={job} />
       <SubjectSilences kind="job" id={job.id} />
       <JobProblem job={job} />
-      <JobBackfill jobId={job.id} />
+      <UndoneWork job={job.id} />
+      <JobBackfill job={job} />
       <Tabs
         value={tab}
         onChange={(value) =>

@@ -2,7 +2,7 @@ import { Button } from "@mantine/core";
 import { IconPlus } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { useMemo, useState } from "react";
-import { Link, useNavigate } from "react-router";
+import { Link } from "react-router";
 import { useChunks } from "../api/chunks";
 import { jobChunks, statsQuery } from "../api/queries";
 import { useSession } from "../api/session";
@@ -12,9 +12,7 @@ import { Guarded } from "../components/Guarded";
 import { LinkButton } from "../components/LinkButton";
 import { useSelection } from "../components/selection";
 import { useJobActions } from "../components/useJobActions";
-import { useChainOffer } from "../dependencies/useChainOffer";
 import { JobBulkBar } from "../jobs/JobBulkBar";
-import { jobPath } from "../jobs/JobRow";
 import { JobRows } from "../jobs/JobRows";
 import { JobToolbar } from "../jobs/JobToolbar";
 import { OrderSelect } from "../jobs/OrderSelect";
@@ -37,12 +35,6 @@ export default function Jobs() {
   const selection = useSelection(list);
   // Jobs for which an action failed stay selected.
   const { confirmAndRun } = useJobActions((_, done) => selection.remove(done));
-  const navigate = useNavigate();
-  const chain = useChainOffer({
-    onTriggerAlone: (job) => confirmAndRun("trigger", [job]),
-    // The job's page shows the progress.
-    onStarted: (job) => void navigate(jobPath(job)),
-  });
   const [dialog, setDialog] = useState<PlanDialogContent>();
   const onSort = (sort: Sort) => change({ sort: sort === "name" ? null : sort });
   const counts = totals.data?.jobs;
@@ -105,13 +97,10 @@ export default function Jobs() {
           onSort={onSort}
           selection={selection}
           onTag={(tag) => change({ tag: [...new Set([...filter.tags, tag])] })}
-          onAction={(action, job) =>
-            action === "trigger" ? void chain.offer(job) : confirmAndRun(action, [job])
-          }
+          onAction={(action, job) => confirmAndRun(action, [job])}
         />
       )}
       <JobBulkBar selection={selection} onAction={confirmAndRun} />
-      {chain.dialog}
       <PlanDialog dialog={dialog} onClose={() => setDialog(undefined)} />
     </>
   );

@@ -31,6 +31,7 @@ import { Figures } from "../overview/Figures";
 import { LIST_LENGTH, NextRuns, Nodes, SKIPPED_RUNS_PATH, SkippedRuns } from "../overview/lists";
 import { MonitorCounts } from "../overview/MonitorCounts";
 import { collectProblems } from "../overview/problems";
+import { UndoneWork } from "../work/UndoneWork";
 
 const StartCards = lazy(() => import("../start/StartCards"));
 
@@ -110,6 +111,7 @@ export default function Overview() {
       <ClusterProblems
         problems={replication?.problems.filter((problem) => !headline.detail.includes(problem))}
       />
+      <UndoneWork />
       {!empty && <DeliveryWarning />}
       <SilenceCount />
 

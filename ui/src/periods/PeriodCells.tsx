@@ -5,7 +5,7 @@ import type { GridCellOut, GridOut, GridRowOut } from "../api/schema";
 import { parentPage } from "../dependencies/parents";
 import { hrefOf } from "../lib/namespace";
 import { axisOf, columnKey, movePosition, type Position } from "./grid";
-import { formatPeriod, PERIOD_LABELS, shownStateOf } from "./states";
+import { formatPeriod, STATUSES } from "./states";
 
 /** A narrower group has no room for its label, unless it is the last. */
 const MIN_LABELLED_SPAN = 3;
@@ -28,7 +28,7 @@ export function PeriodCells({ grid, jobId, selected, onSelect }: Props) {
       columns.map((column) => ({
         key: columnKey(column),
         triggered: column.trigger_id !== null,
-        title: (column.trigger_id ? "Triggered " : "") + formatPeriod(column.fire_time, timezone),
+        title: (column.trigger_id ? "On demand, " : "") + formatPeriod(column.fire_time, timezone),
       })),
     [columns, timezone],
   );
@@ -138,7 +138,7 @@ const Row = memo(function Row({ row, index, headers, isCurrent, selected }: RowP
             data-tip={cell ? label : undefined}
             data-row={index}
             data-column={column}
-            data-period={cell ? shownStateOf(cell) : undefined}
+            data-period={cell?.status}
             data-several={(cell && cell.count > 1) || undefined}
           />
         );
@@ -148,5 +148,5 @@ const Row = memo(function Row({ row, index, headers, isCurrent, selected }: RowP
 });
 
 function describeCell(cell: GridCellOut | null | undefined): string {
-  return cell ? `${PERIOD_LABELS[shownStateOf(cell)]}. ${cell.description}` : "No period";
+  return cell ? `${STATUSES[cell.status]}. ${cell.description}` : "No period";
 }

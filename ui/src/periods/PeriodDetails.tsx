@@ -1,23 +1,14 @@
-import { Button, Text } from "@mantine/core";
-import { modals } from "@mantine/modals";
-import { notifications } from "@mantine/notifications";
-import { IconPlayerTrackNext } from "@tabler/icons-react";
-import { useMutation, useQueryClient } from "@tanstack/react-query";
 import { Link } from "react-router";
-import { messageOf } from "../api/problem";
-import { jobMutations } from "../api/queries";
 import type { GridCellOut, GridRowOut, JobPeriodOut } from "../api/schema";
-import { useSession } from "../api/session";
-import { Guarded } from "../components/Guarded";
 import { StateMark } from "../components/State";
 import { RelTime } from "../components/Time";
 import { parentPage } from "../dependencies/parents";
-import { AT_MOST_ONCE_WARNING, reasonLabel, triggerLabel } from "../lib/labels";
+import { reasonLabel, triggerLabel } from "../lib/labels";
 import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
-import { PeriodBadge } from "./PeriodMark";
-import { GRIDS } from "./queries";
-import { canRunPeriod, formatPeriod, shownStateOf } from "./states";
+import { WorkButton } from "../work/WorkButton";
+import { PeriodBadge } from "./PeriodBadge";
+import { canMark, canRunPeriod, formatPeriod, needsAttention } from "./states";
 
 /** The selected cell of the grid: its state, the reason, and links to its runs. */
 export function PeriodDetails({
@@ -40,7 +31,7 @@ export function PeriodDetails({
         <>
           <div className="grow">
             <div className="period-title">
-              <PeriodBadge state={shownStateOf(cell)} />
+              <PeriodBadge status={cell.status} />
               {name}
               <span className="num">{formatPeriod(cell.fire_time, zone)}</span>
               {cell.nominal_time !== cell.fire_time && (
@@ -50,6 +41,12 @@ export function PeriodDetails({
             </div>
             <div className="wrap">
               {cell.description}
+              {cell.mark && (
+                <span className="dim">
+                  {" "}
+                  (<RelTime at={cell.mark.at} />)
+                </span>
+              )}
               {cell.count > 1 && (
                 <span className="dim">
                   {" "}
@@ -59,9 +56,7 @@ export function PeriodDetails({
             </div>
             <Runs period={cell} />
           </div>
-          {row.kind === "job" && canRunPeriod(cell) && (
-            <RunPeriod row={row} period={cell} zone={zone} />
-          )}
+          <Actions row={row} period={cell} zone={zone} />
         </>
       ) : (
         <div className="dim">{name} has no period in this column.</div>
@@ -92,50 +87,20 @@ function Runs({ period }: { period: JobPeriodOut }) {
   );
 }
 
-function RunPeriod({ row, period, zone }: { row: GridRowOut; period: JobPeriodOut; zone: string }) {
-  const client = useQueryClient();
-  const { refusal } = useSession();
-  // The request is an argument, because the selection may change while the dialog is open.
-  const trigger = useMutation({
-    mutationFn: ({ id, fire_time }: { id: string; fire_time: string }) =>
-      jobMutations.trigger(id, { fire_time }),
-    onError: (error) =>
-      notifications.show({
-        color: "red",
-        title: "Could not run the period",
-        message: messageOf(error),
-      }),
-    onSettled: () => client.invalidateQueries({ queryKey: [GRIDS] }),
-  });
-  const confirm = () =>
-    modals.openConfirmModal({
-      title: `Run ${row.name} for ${formatPeriod(period.fire_time, zone)}?`,
-      children: (
-        <Text size="sm">
-          {row.parents.length > 0
-            ? "It starts now, even if its parents have not done this period. To run them first, use Repair."
-            : "It starts now, with that scheduled time."}{" "}
-          {period.state === "uncertain" && AT_MOST_ONCE_WARNING}
-          {period.state === "unknown" &&
-            "There is no record of this period, so it may have run before."}
-        </Text>
-      ),
-      labels: { confirm: "Run", cancel: "Cancel" },
-      onConfirm: () => trigger.mutate({ id: row.id, fire_time: period.fire_time }),
-    });
+function Actions({ row, period, zone }: { row: GridRowOut; period: JobPeriodOut; zone: string }) {
+  const isJob = row.kind === "job";
+  const picked = { job_id: row.id, job_name: row.name, timezone: zone, period };
   return (
-    <Guarded reason={refusal("trigger")}>
-      {(disabled) => (
-        <Button
-          variant="default"
-          leftSection={<IconPlayerTrackNext size={15} aria-hidden="true" />}
-          disabled={disabled}
-          loading={trigger.isPending}
-          onClick={confirm}
-        >
-          Run this period
-        </Button>
+    <div className="work-actions">
+      {isJob && needsAttention(period) && (
+        <WorkButton action="repair" of="this period" jobs={[row]} picked={picked} />
       )}
-    </Guarded>
+      {isJob && canRunPeriod(period) && (
+        <WorkButton action="run" of="this period" job={row} time={period.fire_time} />
+      )}
+      {canMark(period) && (
+        <WorkButton action="mark" of="this period" subjects={[row]} periods={[period.id]} />
+      )}
+    </div>
   );
 }

@@ -6,11 +6,11 @@ import type { GridOut } from "../api/schema";
 import { ErrorNote } from "../components/ErrorNote";
 import { Panel, SkeletonLines } from "../components/Panel";
 import { columnKey, initialPosition, type Position } from "./grid";
+import { PeriodBadge } from "./PeriodBadge";
 import { PeriodCells } from "./PeriodCells";
 import { PeriodDetails } from "./PeriodDetails";
-import { PeriodBadge } from "./PeriodMark";
 import { periodGridQuery } from "./queries";
-import { PERIOD_LABELS, type ShownState } from "./states";
+import { CHECK_HELP, type PeriodStatus, STATUSES } from "./states";
 import { usePager } from "./usePager";
 
 type Pager = ReturnType<typeof usePager>;
@@ -98,14 +98,18 @@ function GridView({ grid, jobId, pager }: { grid: GridOut; jobId: string; pager:
         <PeriodCells grid={grid} jobId={jobId} selected={selected} onSelect={select} />
       </div>
       <ul className="period-legend" aria-label="Legend">
-        {(Object.keys(PERIOD_LABELS) as ShownState[]).map((state) => (
-          <li key={state}>
-            <PeriodBadge state={state} />
+        {(Object.keys(STATUSES) as PeriodStatus[]).map((status) => (
+          <li key={status}>
+            <PeriodBadge status={status} />
           </li>
         ))}
         {grid.more_jobs && (
           <li className="period-more">The chain has more jobs than these {grid.rows.length}.</li>
         )}
+        <li className="period-help">
+          A period is the work for one scheduled time or request, however many runs it takes.{" "}
+          {CHECK_HELP}
+        </li>
       </ul>
       {row && (
         <PeriodDetails row={row} cell={row.cells[selected.column] ?? null} zone={grid.timezone} />

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { GridOut, JobPeriodOut } from "../api/schema";
-import { axisOf, hasWorkToRepair, initialPosition, movePosition, showsAllDone } from "./grid";
+import { axisOf, initialPosition, movePosition, showsAllDone } from "./grid";
 import { canRunPeriod } from "./states";
 
 const scheduled = (...times: string[]) =>
@@ -45,8 +45,8 @@ describe("the selection", () => {
     }) as unknown as GridOut;
 
   it("starts at the job's newest period that needs repair, or else at its newest", () => {
-    const [done, open] = [{ state: "done" }, { state: "open" }] as const;
-    const blocked = { state: "in_progress", reason: "blocked" } as const;
+    const [done, open] = [{ status: "done" }, { status: "not_done" }] as const;
+    const blocked = { status: "in_progress", reason: "blocked" } as const;
     expect(initialPosition(gridOf(open, blocked, null, done), "job")).toEqual({
       row: 1,
       column: 1,
@@ -68,24 +68,6 @@ describe("the selection", () => {
   });
 });
 
-it("offers a repair on a job with an open period and on its ancestors", () => {
-  const row = (id: string, parents: string[], state: string, paused = false) => ({
-    id,
-    parents,
-    paused,
-    cells: [null, { state }],
-  });
-  const rows = [
-    row("root", [], "done"),
-    row("left", ["root"], "done"),
-    row("right", ["root"], "done"),
-    row("open", ["left"], "open"),
-    row("paused", ["right"], "open", true),
-  ];
-  const offered = rows.filter(({ id }) => hasWorkToRepair({ rows } as unknown as GridOut, id));
-  expect(offered.map(({ id }) => id)).toEqual(["root", "left", "open"]);
-});
-
 it.each([
   ["job", "02", "03", true],
   ["job", "02", "04", false],
@@ -95,7 +77,7 @@ it.each([
   const day = (number: string) => `2026-12-${number}T03:00Z`;
   const grid = {
     columns: ["02", "03", "04"].map((number) => ({ fire_time: day(number) })),
-    rows: [{ id: "job", cells: [{ state: "done" }, null, { state: "open" }] }],
+    rows: [{ id: "job", cells: [{ status: "done" }, null, { status: "not_done" }] }],
     next_cursor: "older",
   } as unknown as GridOut;
   expect(showsAllDone(grid, [id], { first: day(first), last: day(last) })).toBe(expected);
@@ -103,13 +85,21 @@ it.each([
 
 it.each([
   [{}, true],
-  [{ state: "dropped" }, true],
-  [{ state: "in_progress", executions: [{ state: "pending" }] }, true],
-  [{ state: "in_progress", executions: [{ state: "claimed" }] }, false],
-  [{ state: "done" }, false],
+  [{ status: "skipped" }, true],
+  [{ status: "in_progress", executions: [{ state: "pending" }] }, true],
+  [{ status: "in_progress", executions: [{ state: "claimed" }] }, false],
+  [{ status: "done" }, false],
   [{ trigger_id: "manual" }, false],
+  [{ status: "done", mark: { by: "ops" } }, true],
   [{ custom: true }, false],
 ])("a period with %j can be run: %s", (fields, expected) => {
-  const period = { state: "open", trigger_id: null, custom: false, executions: [], ...fields };
+  const period = {
+    status: "not_done",
+    trigger_id: null,
+    custom: false,
+    mark: null,
+    executions: [],
+    ...fields,
+  };
   expect(canRunPeriod(period as JobPeriodOut)).toBe(expected);
 });

@@ -1,6 +1,6 @@
-import type { GridColumnOut, GridOut, GridRowOut } from "../api/schema";
+import type { GridColumnOut, GridOut } from "../api/schema";
 import { clockTime, DAY, dateOf, formatDay, HOUR, MINUTE } from "../lib/time";
-import { needsRepair } from "./states";
+import { needsAttention } from "./states";
 
 export interface Position {
   row: number;
@@ -13,7 +13,7 @@ export function columnKey(column: GridColumnOut): string {
 }
 
 /**
- * The cell that is selected at first: the job's newest period that needs repair, or else that of
+ * The cell that is selected at first: the job's newest period that needs attention, or else that of
  * the first row that has one, or else the job's newest.
  */
 export function initialPosition({ rows, columns }: GridOut, jobId: string): Position {
@@ -22,26 +22,13 @@ export function initialPosition({ rows, columns }: GridOut, jobId: string): Posi
     rows.findIndex(({ id }) => id === jobId),
   );
   for (const row of [own, ...rows.keys()]) {
-    const column = rows[row]?.cells.findLastIndex((cell) => cell && needsRepair(cell)) ?? -1;
+    const column = rows[row]?.cells.findLastIndex((cell) => cell && needsAttention(cell)) ?? -1;
     if (column >= 0) return { row, column };
   }
   return { row: own, column: columns.length - 1 };
 }
 
-/** The number of a row's cells that need repair. */
-export function countUnrepaired(row: GridRowOut | undefined): number {
-  return row?.cells.filter((cell) => cell && needsRepair(cell)).length ?? 0;
-}
-
-/** Whether a job or one of its descendants has a cell that the job's repair would take. */
-export function hasWorkToRepair({ rows }: GridOut, jobId: string): boolean {
-  const family = new Set([jobId]);
-  // Parents come first.
-  for (const row of rows) if (row.parents.some((id) => family.has(id))) family.add(row.id);
-  return rows.some((row) => family.has(row.id) && !row.paused && countUnrepaired(row) > 0);
-}
-
-/** Whether the grid shows that these jobs have done all their periods from `first` to `last`. */
+/** Whether the grid shows that these jobs have done or marked all periods from `first` to `last`. */
 export function showsAllDone(
   { rows, columns, next_cursor }: GridOut,
   jobIds: readonly string[],
@@ -54,7 +41,7 @@ export function showsAllDone(
   return jobIds.every((jobId) => {
     const row = rows.find(({ id }) => id === jobId);
     const cells = row?.cells.filter((cell, column) => cell && inRange[column]) ?? [];
-    return cells.length > 0 && cells.every((cell) => cell?.state === "done");
+    return cells.length > 0 && cells.every((cell) => cell?.status === "done" || cell?.mark);
   });
 }
 

@@ -1,37 +1,34 @@
-import type { JobPeriodOut, PeriodState } from "../api/schema";
+import type { JobPeriodOut } from "../api/schema";
 import { toWallTime } from "../lib/time";
 
-/** A period's state, except that a period whose parent needs attention is shown as blocked. */
-export type ShownState = PeriodState | "blocked";
+export type PeriodStatus = JobPeriodOut["status"];
 
 /** In the order of the legend. */
-export const PERIOD_LABELS: Record<ShownState, string> = {
+export const STATUSES: Record<PeriodStatus, string> = {
   done: "Done",
   in_progress: "In progress",
-  blocked: "Blocked",
-  open: "Needs repair",
-  uncertain: "Uncertain",
-  waived: "Waived",
-  dropped: "Dropped",
-  unknown: "Unknown",
+  not_done: "Not done",
+  check: "Check",
+  skipped: "Skipped",
 };
 
-type Outcome = Pick<JobPeriodOut, "state" | "reason">;
+export const CHECK_HELP =
+  "“Check” means that Tocsin cannot know whether the work was done, or is still wanted.";
 
-export function shownStateOf({ state, reason }: Outcome): ShownState {
-  if (state === "in_progress" && reason === "blocked") return "blocked";
-  return state in PERIOD_LABELS ? state : "unknown";
+/** Whether a period will not get done unless a person repairs or marks something. */
+export function needsAttention({ status, reason }: JobPeriodOut): boolean {
+  return status === "not_done" || status === "check" || reason === "blocked";
 }
 
-export function needsRepair(period: Outcome): boolean {
-  return ["open", "blocked"].includes(shownStateOf(period));
-}
-
-/** Whether to offer a trigger for a period. One that is running now would be done twice. */
-export function canRunPeriod(period: JobPeriodOut): boolean {
-  const isScheduled = period.trigger_id === null && !period.custom;
+/** Whether a period has neither succeeded nor a call in progress. */
+export function canMark(period: JobPeriodOut): boolean {
   const isRunning = period.executions.some((run) => run.state === "claimed");
-  return isScheduled && period.state !== "done" && !isRunning;
+  return !isRunning && (period.status !== "done" || period.mark !== null);
+}
+
+/** Whether to offer a run for a period's time. One that is running now would be done twice. */
+export function canRunPeriod(period: JobPeriodOut): boolean {
+  return period.trigger_id === null && !period.custom && canMark(period);
 }
 
 /** A scheduled time in the job's zone, with seconds only if it has any. */

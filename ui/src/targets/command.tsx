@@ -65,7 +65,7 @@ function variables(value: string, errors: FieldError[]): Record<string, string> 
 
 export const command: TargetKind<CommandForm> = {
   label: "Command",
-  testCallUnavailable: "To test a command, save the job and trigger it.",
+  testCallUnavailable: "To test a command, save the job and run it.",
   ignoresStatusCodes: true,
   retryNote: (on) => (on?.includes("exit") ? "" : " (failed commands are not retried)"),
   summary: (target) =>

@@ -30,15 +30,13 @@ def check_backfill(backfill: Backfill, job: Job, now: Millis) -> Problem | None:
         causes.append(f"The run for {period} failed: {first.error}")
     if not causes or not is_watched(backfill, job):
         return None
-    command = f"tocsin jobs backfill {job.name}"
-    repair = f"`tocsin jobs repair {job.name}` repeats what failed"
     rest = ", and another backfill runs the rest" if backfill.remaining else ""
     problem = BACKFILL_FAILING.problem(
         job.name,
         namespace=job.namespace,
         cause=". ".join(causes),
-        remedy=f"`{command}` shows its progress. Once it has ended, {repair}{rest}. "
-        f"`{command} --cancel` gives it up.",
+        remedy=f"The job's page shows its progress, and lets you give it up. Once it has ended, "
+        f"its Repair button or `tocsin jobs repair {job.name}` repeats what failed{rest}.",
     )
     return replace(problem, tags=job.spec.tags)
 

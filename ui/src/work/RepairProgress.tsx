@@ -1,9 +1,11 @@
-import { useQueries } from "@tanstack/react-query";
+import { useQueries, useQueryClient } from "@tanstack/react-query";
+import { useEffect } from "react";
 import { backfillsQuery, overallState } from "../api/backfills";
 import type { BackfillOut, BackfillState, RepairStepOut } from "../api/schema";
 import { BackfillBar, BackfillSummary } from "../job/BackfillProgress";
 import { count } from "../lib/text";
 import { JobLink } from "./RepairSteps";
+import { refreshWork } from "./requests";
 
 /** Each job's progress is polled separately. */
 const MAX_JOBS_FOLLOWED = 20;
@@ -12,18 +14,12 @@ const STATUS: Record<BackfillState, string> = {
   running:
     "The repair has started. It continues if you close this dialog, and each job's page shows its progress.",
   succeeded: "The repair has succeeded.",
-  failed: "The repair has left periods open. Remove the cause, and repair again.",
+  failed: "The repair has left work undone. Remove the cause, and repair again.",
   cancelled: "The repair was cancelled.",
 };
 
 /** The progress of each job of a repair that has started. */
-export function RepairProgress({
-  steps,
-  onLeave,
-}: {
-  steps: readonly RepairStepOut[];
-  onLeave: () => void;
-}) {
+export function RepairProgress({ steps }: { steps: readonly RepairStepOut[] }) {
   const followed = steps.slice(0, MAX_JOBS_FOLLOWED);
   const lists = useQueries({ queries: followed.map((step) => backfillsQuery(step.job_id)) });
   const backfills = steps.map((step, index) =>
@@ -33,6 +29,10 @@ export function RepairProgress({
     state: "succeeded",
     children: backfills.map((backfill) => backfill ?? { state: "running" }),
   });
+  const client = useQueryClient();
+  useEffect(() => {
+    if (state !== "running") refreshWork(client);
+  }, [client, state]);
   if (steps.length === 0) return <div role="status">There was nothing left to run.</div>;
   return (
     <div>
@@ -41,7 +41,7 @@ export function RepairProgress({
       </p>
       <ol className="repair-list" aria-label="Progress">
         {followed.map((step, index) => (
-          <Step key={step.job_id} step={step} backfill={backfills[index]} onLeave={onLeave} />
+          <Step key={step.job_id} step={step} backfill={backfills[index]} />
         ))}
         {steps.length > followed.length && (
           <li className="dim">and {count(steps.length - followed.length, "more job")}</li>
@@ -51,31 +51,21 @@ export function RepairProgress({
   );
 }
 
-function Step({
-  step,
-  backfill,
-  onLeave,
-}: {
-  step: RepairStepOut;
-  backfill: BackfillOut | undefined;
-  onLeave: () => void;
-}) {
+function Step({ step, backfill }: { step: RepairStepOut; backfill: BackfillOut | undefined }) {
   // For example a waiting run, which starts by itself once its parent is repaired.
   const leftOut = backfill ? step.total - backfill.total : 0;
   return (
     <li>
-      <div className="grow">
-        <div className="backfill-status">
-          <JobLink name={step.job_name} onClick={onLeave} />
-          {backfill && <BackfillSummary progress={backfill} />}
-        </div>
-        {backfill && <BackfillBar parts={[backfill]} />}
-        {leftOut > 0 && <div className="dim">Other runs did {count(leftOut, "period")}.</div>}
-        {backfill?.waiting_for && (
-          <div className="dim wrap">Waiting for {backfill.waiting_for}</div>
-        )}
-        {backfill?.failures[0] && <div className="tone-bad wrap">{backfill.failures[0].error}</div>}
+      <div className="backfill-status">
+        <JobLink name={step.job_name} />
+        {backfill && <BackfillSummary progress={backfill} />}
       </div>
+      {backfill && <BackfillBar parts={[backfill]} />}
+      {leftOut > 0 && (
+        <div className="dim">{count(leftOut, "run")} needed no repair after all.</div>
+      )}
+      {backfill?.waiting_for && <div className="dim wrap">Waiting for {backfill.waiting_for}</div>}
+      {backfill?.failures[0] && <div className="tone-bad wrap">{backfill.failures[0].error}</div>}
     </li>
   );
 }

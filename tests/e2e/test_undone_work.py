@@ -1,0 +1,213 @@
+"""Stories of undone work on a phone. The operator accepts defaults; the target counts dates."""
+
+import re
+import shutil
+from datetime import UTC, datetime, timedelta
+
+import httpx
+import pytest
+from playwright.sync_api import expect
+
+from tests.e2e.conftest import running
+from tests.e2e.layout import CUT_OFF, resize, wait_for_transitions
+from tests.e2e.stage import create_in_the_past
+from tests.e2e.work_dialogs import finish_repair, open_run, submit
+from tests.support.process import Tocsin, wait_until
+from tests.support.service import Answer, answering
+from tocsin.domain.instant import DAY
+
+LAST_NIGHT = datetime.now(UTC) - timedelta(hours=6)
+NIGHTS = [f"{LAST_NIGHT - timedelta(days=ago):%Y-%m-%d}" for ago in (2, 1, 0)]
+NIGHTLY = {"schedule": {"cron": f"0 {LAST_NIGHT.hour} * * *"}}
+ONCE = {"delivery": "at_most_once"}
+JARGON = re.compile("period|waived|uncertain|descendant|misfire|`", re.IGNORECASE)
+
+
+@pytest.fixture(scope="module")
+def failures():
+    """How many of each job's next calls fail."""
+    return {"backup": 1, "bill": 3, "dun": 1, "hours": 1, "fees": 1}
+
+
+@pytest.fixture(scope="module")
+def done():
+    """What each job's successful calls were for."""
+    return {}
+
+
+@pytest.fixture(scope="module")
+def define(failures, done):
+    def respond(request):
+        _, job, work = request.path.split("/")
+        if failures.get(job):
+            failures[job] -= 1
+            return Answer(500, "locked")
+        done.setdefault(job, []).append(work)
+        return Answer(200, "ok")
+
+    def define(name, work="{{ fire_date }}", **fields):
+        target = {"url": f"{service.url}/{name}/{work}"}
+        return {"name": name, "target": target, "retry": {"max_attempts": 1}, **fields}
+
+    with answering(respond) as service:
+        yield define
+
+
+@pytest.fixture(scope="module")
+def node(home, empty_database, define):
+    """A node that starts late, and so runs last night's jobs at once."""
+    node = Tocsin(home)
+    shutil.copyfile(empty_database, node.database)
+    failing = [define(name, **NIGHTLY, **ONCE) for name in ("bill", "dun", "hours", "fees")]
+    others = [define("backup", "all", **NIGHTLY), define("pay", after=["hours"], **ONCE)]
+    create_in_the_past(node.database, DAY, [*failing, *others])
+    chain = [define("load", **NIGHTLY), define("report", after=["load"])]
+    create_in_the_past(node.database, 3 * DAY, chain)
+    with running(node):
+        wait_until(lambda: len(node.get("/executions", state="failed")["items"]) == 5, "they fail")
+        yield node
+
+
+@pytest.fixture
+def look(visit):
+    return visit(viewport={"width": 390, "height": 800}, has_touch=True)
+
+
+def open_incident(look, node, job):
+    (incident,) = wait_until(lambda: node.get("/incidents", subject=job)["items"], "it opens")
+    return look.navigate(f"/incidents/{incident['number']}")
+
+
+def trigger(node, job):
+    path = f"/executions/{node.post(f'/jobs/{job}/trigger', expect=202)['id']}"
+    wait_until(lambda: node.get(path)["finished_at"], "it has run")
+    return path
+
+
+def listed(node, job):
+    return [entry["period"]["status"] for entry in node.get("/undone", job=job)["items"]]
+
+
+def assert_plain_dialog(look):
+    wait_for_transitions(look.page)
+    expect(look.page.get_by_role("dialog")).not_to_contain_text(JARGON)
+    assert [found for found in look.page.evaluate(CUT_OFF) if "skip-link" not in found] == []
+
+
+def test_run_makes_up_for_a_plain_jobs_failure_and_no_period_is_shown(look, node, done):
+    page = look.open("/jobs/backup")
+    look.settle()
+    expect(page.get_by_role("main")).not_to_contain_text(re.compile("[Pp]eriod|Undone"))
+    expect(open_run(page).get_by_role("radio", name=f"For {NIGHTS[2]}")).to_be_checked()
+    assert_plain_dialog(look)
+    submit(page, f"Run for {NIGHTS[2]}")
+    expect(page.get_by_role("button", name="Repair")).to_have_count(0)
+    wait_until(lambda: done.get("backup") == ["all"], "it has run")
+    assert node.get("/jobs/backup/periods:summary")["latest"]["status"] == "done"
+
+
+def test_a_day_is_billed_once_whatever_extra_runs_fail(look, node, failures, done):
+    trigger(node, "bill")
+    page = look.open(trigger(node, "bill"))  # The alert links to the last failure.
+    page.get_by_role("button", name="Repair…").tap()
+    finish_repair(page, 1)
+    assert (done["bill"], listed(node, "bill")) == (NIGHTS[2:], [])
+
+    failures["bill"] = 1
+    trigger(node, "bill")
+    look.navigate("/executions?job=bill").get_by_role("button", name="Repair failed jobs").tap()
+    expect(page.get_by_role("button", name="Select what to repair")).to_be_disabled()
+
+
+def test_nothing_is_preselected_after_a_successful_extra_run(look, node, done):
+    trigger(node, "dun")
+    page = look.open("/jobs/dun")
+    undone = page.get_by_role("region", name="Undone work")
+    expect(undone).to_contain_text("“Check” means")
+    dialog = open_run(page)
+    expect(dialog).to_contain_text("may have done this")
+    expect(dialog.get_by_role("radio", checked=True)).to_have_count(0)
+    assert_plain_dialog(look)
+    dialog.get_by_role("button", name="Mark…").tap()
+    expect(dialog.get_by_role("button", name="Mark 1 run as done")).to_be_enabled()
+    assert_plain_dialog(look)
+    resize(look, 1280)
+    assert look.violations() == []
+    submit(page, "Mark 1 run as done")
+    expect(undone).to_have_count(0)
+    assert len(done["dun"]) == 1
+
+
+def test_a_cancelled_payroll_is_not_paid_by_its_parents_repair(look, node, done):
+    page = look.open("/jobs/pay")
+    expect(open_run(page).get_by_role("radio", name="Repair")).to_be_checked()
+    expect(page.get_by_role("button", name="Repair 2 runs")).to_be_enabled()
+    assert_plain_dialog(look)
+    waiting = f"/executions/{node.get('/executions', job='pay')['items'][0]['id']}"
+    look.open(waiting).get_by_role("button", name="Cancel", exact=True).tap()
+    expect(page.get_by_role("main")).to_contain_text("is not wanted, choose Mark")
+    look.navigate("/jobs/hours").get_by_role("button", name="Repair hours").tap()
+    finish_repair(page, 1)
+    assert (done["hours"], listed(node, "pay")) == (NIGHTS[2:], ["check"])
+    look.navigate(waiting).get_by_role("button", name="Mark…").tap()
+    submit(page, "Mark 1 run as skipped")
+    assert (done.get("pay"), listed(node, "pay")) == (None, [])
+
+
+def test_the_nights_of_an_outage_run_only_if_they_are_selected(look, node, done):
+    page = look.open("/")
+    page.get_by_role("region", name="Undone work").wait_for()
+    page.get_by_role("button", name="Load more").evaluate_all("([more]) => more?.click()")
+    page.get_by_role("button", name="Repair runs of load").tap()
+    expect(page.get_by_role("button", name="Select what to repair")).to_be_disabled()
+    assert_plain_dialog(look)
+    for job in ("load", "report"):
+        page.get_by_role("group", name=job).get_by_role("button", name="Select all 2").tap()
+    finish_repair(page, 4)
+    assert done["load"] == done["report"] == [NIGHTS[2], *NIGHTS[:2]]
+    expect(page.locator("[data-undone=report]")).to_have_count(0)
+
+
+def test_resuming_offers_the_deliveries_that_the_pause_dropped(look, node, define, done):
+    node.create([define("deploy", "{{ param.version }}", params={"version": {}})])
+    hook = node.post("/jobs/deploy/hook")["url"]
+    node.post("/jobs/deploy/pause", expect=200)
+    for version in "123":
+        httpx.post(hook, json={"version": version}, trust_env=False).raise_for_status()
+    page = look.open("/jobs/deploy")
+    page.get_by_role("button", name="Resume").tap()
+    expect(page.get_by_role("dialog")).to_contain_text("Sends version=3")
+    assert_plain_dialog(look)
+    finish_repair(page, 3)
+    assert done["deploy"] == ["1", "2", "3"]
+
+
+def test_closing_an_incident_offers_a_mark(look, node, done):
+    page = open_incident(look, node, "fees")
+    page.get_by_role("button", name="Close").tap()
+    page.get_by_role("button", name="Close incident").tap()
+    dialog = page.get_by_role("dialog", name="Mark runs of")
+    expect(dialog).to_contain_text("its work is still undone")
+    if (jobs := dialog.get_by_role("combobox")).count():  # Jobs that fail together share it.
+        jobs.select_option(label="fees")
+    dialog.get_by_role("button", name="Mark 1 run as done").tap()
+    expect(page.get_by_text("1 run of fees marked as done")).to_be_visible()
+    assert (done.get("fees"), listed(node, "fees")) == (None, [])
+
+
+def test_the_mark_of_a_monitor_names_and_starts_its_waiting_child(look, node, define, done):
+    soon = datetime.now(UTC) + timedelta(seconds=3)
+    schedule = {"cron": f"{soon.second} {soon.minute} {soon.hour} * * *"}
+    node.post("/monitors", {"name": "feed", "schedule": schedule})
+    node.create([define("ingest", after=[{"monitor": "feed"}])])
+    wait_until(lambda: node.get("/jobs/ingest/periods")["items"], "it waits")
+    node.post("/monitors/feed/reports", {"status": "failed"}, expect=202)
+    wait_until(lambda: node.get("/jobs/ingest/periods:summary")["lacks_parent"], "it is blocked")
+    page = look.open("/jobs/ingest")
+    page.get_by_role("button", name="Repair ingest").tap()
+    page.get_by_role("button", name="Mark feed").wait_for()
+    assert_plain_dialog(look)
+    page.get_by_role("button", name="Mark feed").tap()
+    expect(page.get_by_role("dialog")).to_contain_text("lets ingest start")
+    submit(page, "Mark 1 run as done")
+    wait_until(lambda: done.get("ingest") == [f"{soon:%Y-%m-%d}"], "it has run")

@@ -1,0 +1,129 @@
+import { Radio } from "@mantine/core";
+import { useQuery, useQueryClient } from "@tanstack/react-query";
+import { useId, useState } from "react";
+import { useNavigate } from "react-router";
+import { jobQuery } from "../api/jobs";
+import type { WorkSummaryOut } from "../api/schema";
+import { useSession } from "../api/session";
+import { ErrorNote } from "../components/ErrorNote";
+import { SkeletonLines } from "../components/Panel";
+import { parentPage } from "../dependencies/parents";
+import { dependenciesQuery } from "../dependencies/query";
+import { TriggerChain } from "../dependencies/TriggerChain";
+import { BackfillForm } from "../job/BackfillForm";
+import type { Job } from "../lib/definition";
+import { periodOf } from "../lib/runs";
+import { fetchSummary } from "../periods/queries";
+import { CHECK_HELP, formatPeriod, needsAttention } from "../periods/states";
+import type { RunRequest } from "./dialog";
+import { EntryText } from "./EntryText";
+import RepairForm from "./RepairForm";
+import { READ_ONCE } from "./requests";
+import { defaultMode, type RunMode } from "./runModes";
+import { SingleRun } from "./SingleRun";
+import { WorkButton } from "./WorkButton";
+
+interface Props {
+  request: RunRequest;
+  onClose: () => void;
+}
+
+/** Runs a job now, for a date or for a range. */
+export default function RunForm({ request, onClose }: Props) {
+  const client = useQueryClient();
+  const { id } = request.job;
+  const { data, error } = useQuery({
+    queryKey: ["run-choices", useId()],
+    queryFn: async () => {
+      const [job, summary] = await Promise.all([client.fetchQuery(jobQuery(id)), fetchSummary(id)]);
+      const { children } = await client.fetchQuery(dependenciesQuery(job));
+      return { job, summary, hasChildren: children.length > 0 };
+    },
+    ...READ_ONCE,
+  });
+  if (error) return <ErrorNote error={error} />;
+  return data ? <Modes {...data} request={request} onClose={onClose} /> : <SkeletonLines />;
+}
+
+type ModesProps = Props & { job: Job; summary: WorkSummaryOut; hasChildren: boolean };
+
+function Modes({ job, summary, hasChildren, request: { time, repeat }, onClose }: ModesProps) {
+  const navigate = useNavigate();
+  const mayRetry = useSession().refusal("retry") === null;
+  const isScheduled = !(job.inherited_schedule ?? job.schedule).on_demand;
+  const { timezone } = summary;
+  const latest = isScheduled ? summary.latest : null;
+  const isOwed = latest !== null && needsAttention(latest);
+  // The children of a job without a schedule follow each of its runs.
+  const leadsChain = isScheduled && hasChildren;
+  const options: Record<RunMode, false | [label: string, description?: string]> = {
+    repair: isScheduled &&
+      summary.lacks_parent &&
+      mayRetry && ["Repair", "First runs the jobs that this one waits for."],
+    latest: isOwed && [`For ${formatPeriod(latest.fire_time, timezone)}`, "Makes up for that run."],
+    now: isScheduled
+      ? [
+          "Now",
+          `An extra run, which replaces no scheduled one${leadsChain ? " and starts no other job" : ""}.`,
+        ]
+      : ["Now"],
+    repeat: repeat !== undefined &&
+      mayRetry && [
+        `As on ${formatPeriod(periodOf(repeat), timezone)}`,
+        "Repeats that run with its date and inputs, even if it succeeded.",
+      ],
+    chain: leadsChain && mayRetry && ["With the jobs that run after it"],
+    date: ["For a date"],
+    range: isScheduled && mayRetry && ["For a range of dates"],
+  };
+  const picked = repeat ? "repeat" : "date";
+  const usual = time ? picked : isScheduled ? defaultMode(summary) : "now";
+  const [mode, setMode] = useState(usual && options[usual] ? usual : null);
+  const showProgress = () => {
+    onClose();
+    void navigate(parentPage({ kind: "job", name: job.name }));
+  };
+  return (
+    <div className="grid">
+      {latest && (isOwed || summary.track === "every") && (
+        <div className={`note work-head${isOwed ? " warn" : ""}`}>
+          <div className="grow">
+            <strong>The latest scheduled run</strong>
+            <EntryText entry={{ job_id: job.id, job_name: job.name, timezone, period: latest }} />
+            {latest.status === "check" && `${CHECK_HELP} If it needs no run, mark it.`}
+          </div>
+          {latest.status === "check" && (
+            <WorkButton action="mark" subjects={[{ ...job, kind: "job" }]} periods={[latest.id]} />
+          )}
+        </div>
+      )}
+      <Radio.Group label="What to run" value={mode} onChange={(value) => setMode(value as RunMode)}>
+        <div className="work-options">
+          {Object.entries(options).map(
+            ([value, texts]) =>
+              texts && <Radio key={value} value={value} label={texts[0]} description={texts[1]} />,
+          )}
+        </div>
+      </Radio.Group>
+      {mode === "repair" ? (
+        <RepairForm request={{ jobs: [job] }} onClose={onClose} />
+      ) : mode === "chain" ? (
+        <TriggerChain job={job} onDone={showProgress} />
+      ) : mode === "range" ? (
+        <BackfillForm job={job} hasChildren={hasChildren} onDone={showProgress} />
+      ) : (
+        mode && (
+          <SingleRun
+            key={mode}
+            job={job}
+            mode={mode}
+            time={mode === "latest" ? latest?.fire_time : mode === "date" ? time : undefined}
+            zone={timezone}
+            earlier={mode === "latest" ? undefined : repeat}
+            onDone={onClose}
+          />
+        )
+      )}
+    </div>
+  );
+}

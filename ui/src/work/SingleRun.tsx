@@ -1,0 +1,104 @@
+import { Button, TextInput } from "@mantine/core";
+import { useMutation, useQueryClient } from "@tanstack/react-query";
+import { useState } from "react";
+import { Link } from "react-router";
+import { ApiError } from "../api/problem";
+import { jobMutations } from "../api/queries";
+import type { ExecutionOut, JobOut } from "../api/schema";
+import { ErrorNote } from "../components/ErrorNote";
+import { showActionToast } from "../components/showActionToast";
+import { errorsAt } from "../lib/fields";
+import { AT_MOST_ONCE_WARNING, describeReason } from "../lib/labels";
+import { fetchSummary } from "../periods/queries";
+import { formatPeriod, needsAttention } from "../periods/states";
+import { refreshWork } from "./requests";
+
+interface Props {
+  job: JobOut;
+  mode: "now" | "latest" | "date" | "repeat";
+  /** The scheduled time to run, which the mode `date` lets the user change. */
+  time: string | undefined;
+  zone: string;
+  earlier: ExecutionOut | undefined;
+  onDone: () => void;
+}
+
+/** A run for a date repeats even what a colleague has done while the dialog was open. */
+async function requireUndone(jobId: string, time: string | undefined): Promise<void> {
+  const { latest } = await fetchSummary(jobId);
+  if (!latest || latest.fire_time !== time || !needsAttention(latest))
+    throw new Error("Nothing was started, because the latest run has changed. Open Run again.");
+}
+
+/** The parameters and date of one run. It stays open if the server refuses them. */
+export function SingleRun({ job, mode, time, zone, earlier, onDone }: Props) {
+  const client = useQueryClient();
+  const repeated = mode === "repeat" ? earlier : undefined;
+  const declared = repeated ? [] : Object.entries(job.params ?? {});
+  const [params, setParams] = useState(() =>
+    Object.fromEntries(
+      declared.map(([name, param]) => [name, earlier?.params?.[name] ?? param.default ?? ""]),
+    ),
+  );
+  const [typed, setTyped] = useState<string>();
+  const date = typed ?? (time ? formatPeriod(time, zone) : "");
+  const start = useMutation({
+    mutationFn: async () => {
+      if (repeated) return jobMutations.retry(repeated.id);
+      if (mode === "latest") await requireUndone(job.id, time);
+      return jobMutations.trigger(job.id, { params, fire_time: typed?.trim() ?? time });
+    },
+    onSuccess: ({ id, state, reason }) => {
+      onDone();
+      const result = state === "skipped" ? `was skipped: ${describeReason(reason)}` : "started";
+      showActionToast(`${job.name} ${result}`, {}, (close) => (
+        <Link className="link" to={`/executions/${id}`} onClick={close}>
+          View execution
+        </Link>
+      ));
+    },
+    onSettled: () => refreshWork(client),
+  });
+  const errors = start.error instanceof ApiError ? start.error.fields : [];
+  const inputs = declared.map(([name]) => `params.${name}`);
+  if (mode === "date") inputs.push("fire_time");
+  return (
+    <form
+      className="grid"
+      onSubmit={(event) => {
+        event.preventDefault();
+        start.mutate();
+      }}
+    >
+      {mode === "date" && (
+        <TextInput
+          label="Scheduled time"
+          description={`A past date or time in ${zone}, such as 2026-12-03. It runs even if it is done.`}
+          required
+          value={date}
+          error={errorsAt(errors, "fire_time")}
+          onChange={(event) => setTyped(event.currentTarget.value)}
+        />
+      )}
+      {declared.map(([name, param]) => (
+        <TextInput
+          key={name}
+          label={name}
+          description={param.description}
+          required={param.default === undefined}
+          value={params[name]}
+          error={errorsAt(errors, `params.${name}`)}
+          onChange={(event) => setParams({ ...params, [name]: event.currentTarget.value })}
+        />
+      ))}
+      {job.after && <div>It starts at once, without waiting for the jobs that it runs after.</div>}
+      {job.delivery === "at_most_once" && <div>{AT_MOST_ONCE_WARNING}</div>}
+      {start.error && !errorsAt(errors, ...inputs) && <ErrorNote error={start.error} />}
+      <div className="work-submit">
+        <Button type="submit" size="md" loading={start.isPending || start.isSuccess}>
+          {mode === "now" ? "Run now" : repeated ? "Repeat the run" : `Run for ${date || "a date"}`}
+        </Button>
+      </div>
+    </form>
+  );
+}

@@ -1,0 +1,51 @@
+import { Modal } from "@mantine/core";
+import { lazy, Suspense, useEffect, useRef, useState } from "react";
+import { useLocation } from "react-router";
+import { describeSelection } from "../components/applyToEach";
+import { SkeletonLines } from "../components/Panel";
+import { focusPage, handleWorkRequests, type WorkRequest } from "./dialog";
+
+// The overview offers these actions too, and must stay small.
+const RunForm = lazy(() => import("./RunForm"));
+const RepairForm = lazy(() => import("./RepairForm"));
+const MarkForm = lazy(() => import("./MarkForm"));
+
+function titleOf(request: WorkRequest): string {
+  if (request.action === "run") return `Run ${request.job.name}`;
+  if (request.action === "mark") {
+    return `Mark runs of ${describeSelection(request.subjects, "job")}`;
+  }
+  const { jobs } = request;
+  return `Repair ${typeof jobs === "function" ? "failed jobs" : describeSelection(jobs, "job")}`;
+}
+
+/** The one dialog of all pages. It outlasts the button that opened it. */
+export function WorkDialog() {
+  const [shown, setShown] = useState<{ request: WorkRequest; key: number }>();
+  const [opened, setOpened] = useState(false);
+  const opener = useRef<Element>(null);
+  const location = useLocation();
+  useEffect(() => {
+    handleWorkRequests((request) => {
+      opener.current = document.activeElement;
+      setShown((before) => ({ request, key: (before?.key ?? 0) + 1 }));
+      setOpened(true);
+    });
+  }, []);
+  // biome-ignore lint/correctness/useExhaustiveDependencies: following a link closes it
+  useEffect(() => setOpened(false), [location.key]);
+  useEffect(() => {
+    if (!opened && opener.current?.isConnected === false) focusPage();
+  }, [opened]);
+  const request = shown?.request;
+  const close = () => setOpened(false);
+  return (
+    <Modal opened={opened} onClose={close} title={request && titleOf(request)} size={560}>
+      <Suspense key={shown?.key} fallback={<SkeletonLines count={4} />}>
+        {request?.action === "run" && <RunForm request={request} onClose={close} />}
+        {request?.action === "repair" && <RepairForm request={request} onClose={close} />}
+        {request?.action === "mark" && <MarkForm request={request} onClose={close} />}
+      </Suspense>
+    </Modal>
+  );
+}

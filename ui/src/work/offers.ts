@@ -1,0 +1,37 @@
+import { fetchSummary } from "../periods/queries";
+import { openWorkDialog } from "./dialog";
+import { listUndone, type Named, previewMark, type Subject } from "./requests";
+
+/** Each costs a request. The list of undone work has the others. */
+const MAX_ASKED = 50;
+
+/** An offer follows an action that has succeeded, so its own errors are not shown. */
+async function keep<T>(items: readonly T[], test: (item: T) => Promise<boolean>): Promise<T[]> {
+  const asked = items.slice(0, MAX_ASKED).map((item) => test(item).catch(() => false));
+  const results = await Promise.all(asked);
+  return items.filter((_, index) => results[index]);
+}
+
+/** Opens Repair if jobs that were resumed have undone work. */
+export async function offerRepair(resumed: readonly Named[]): Promise<void> {
+  const jobs = await keep(
+    resumed,
+    async ({ id }) => (await listUndone({ job: id, limit: 1 })).total > 0,
+  );
+  const reason = "Resuming does not start the work that is still undone.";
+  if (jobs.length > 0) openWorkDialog({ action: "repair", jobs, reason });
+}
+
+/** Opens Mark if the subjects of a closed incident have work that is listed or awaited. */
+export async function offerMark(closed: readonly Subject[]): Promise<void> {
+  const subjects = await keep(closed, async (subject) => {
+    if (subject.kind === "job") {
+      const { undone, lacks_parent } = await fetchSummary(subject.id);
+      return undone > 0 || lacks_parent;
+    }
+    const { dependents } = await previewMark(subject, { status: "skipped", periods: ["latest"] });
+    return dependents.length > 0;
+  });
+  const reason = "The incident is closed, but its work is still undone.";
+  if (subjects.length > 0) openWorkDialog({ action: "mark", subjects, reason });
+}
