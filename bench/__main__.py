@@ -127,6 +127,8 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-idle-runners": (runners.idle_on_postgres, "the same on PostgreSQL"),
     "periods": (periods.run, "the grid of 20 jobs by 60 periods, after a day and after 400"),
     "pg-periods": (partial(periods.run, postgres=True), "the same on PostgreSQL"),
+    "undone": (periods.run_undone, "the first page of 100,000 entries of undone work"),
+    "pg-undone": (partial(periods.run_undone, postgres=True), "the same on PostgreSQL"),
     "rehearsal": (rehearsal.run, "the coming year of 10,000 jobs, before and after a change"),
     "reliability": (reliability.run, "a report of 10,000 jobs, and the CPU of counting for it"),
     "pg-reliability": (reliability.on_postgres, "the same on PostgreSQL"),

@@ -72,6 +72,7 @@ def _node_families() -> list[Metric]:
         StorageLimits(max_jobs=0, max_bytes=0),
         nodes=0,
     )
+    metrics.set_undone_gauge({})
     metrics.set_alert_gauges(
         {}, open_incidents=0, undeliverable_incidents=0, failing_channels=0, problems={}
     )

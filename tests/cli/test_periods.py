@@ -2,9 +2,11 @@
 
 import json
 import os
+import re
 import shlex
 from datetime import UTC, date, datetime
 
+import httpx
 import pytest
 
 from tests.support.cluster import ClusterNode, PostgresRows
@@ -16,20 +18,20 @@ from tocsin.client import Client, Conflict, Invalid
 
 RANGE = ("--from", "2024-03-30", "--to", "2024-03-31")
 FAILED = """\
-PERIOD                        STATE  REASON
-Sun 2024-03-31 03:00:00 CEST  open   Its run failed: HTTP 500 Internal Server
-                                     Error (expected 2xx).
-Sat 2024-03-30 03:00:00 CET   done   A run succeeded.
+PERIOD                        STATE     REASON
+Sun 2024-03-31 03:00:00 CEST  not done  Its run failed: HTTP 500 Internal Server
+                                        Error (expected 2xx).
+Sat 2024-03-30 03:00:00 CET   done      A run succeeded.
 """
 STEPS = """\
 2 periods, in this order:
 
 1. dump  1 period
-   Sun 2024-03-31 03:00:00 CEST  open  Its run failed: HTTP 500 Internal Server
-                                       Error (expected 2xx).
+   Sun 2024-03-31 03:00:00 CEST  not done  Its run failed: HTTP 500 Internal
+                                           Server Error (expected 2xx).
 
 2. purge  1 period
-   Sun 2024-03-31 03:00:00 CEST  open  Its run gave up waiting for dump.
+   Sun 2024-03-31 03:00:00 CEST  not done  Its run gave up waiting for dump.
 """
 
 
@@ -73,12 +75,12 @@ def test_periods_are_listed_with_their_reasons_and_runs(shell, target):
     assert shell.run("jobs", "periods", "dump", *RANGE) == (
         "'tocsin jobs repair dump --dry-run' shows what a repair would run\n" + FAILED
     )
-    assert "Sun 2024-03-31 03:00:00 CEST  open" in shell.run("jobs", "periods", "purge")
+    assert "Sun 2024-03-31 03:00:00 CEST  not done" in shell.run("jobs", "periods", "purge")
     assert "the newest 1;" in shell.run("jobs", "periods", "dump", "-n", "1")
 
     period = json.loads(shell.run("jobs", "periods", "dump", "-s", "open", "--json"))
     (run,) = period["executions"]
-    listed = shell.run("jobs", "periods", "dump", "-s", "open", "-s", "in-progress", "--runs")
+    listed = shell.run("jobs", "periods", "dump", "-s", "not-done", "-s", "in-progress", "--runs")
     assert listed.endswith(f"(expected 2xx).\n  {run['id']}  backfill  failed\n")
 
 
@@ -86,7 +88,9 @@ def test_a_repair_runs_the_parent_first_and_nothing_twice(shell, target):
     fail_second_day(shell, target)
     target.asked.clear()
     assert shell.run("jobs", "repair", "dump", "--dry-run") == f"would repair {STEPS}"
-    assert shell.run("jobs", "repair", "dump", "--to", "2024-03-30") == "nothing to repair\n"
+    assert shell.run("jobs", "repair", "dump", "--to", "2024-03-30").startswith(
+        "nothing is selected\n"
+    )
 
     again = shell.run("jobs", "repair", "dump", "--wait", status=1)
     assert "purge  0 of 1 period succeeded, 1 blocked by a parent" in again
@@ -201,3 +205,48 @@ def test_the_library_lists_periods_and_repairs_them(server, shell, target):
         shell.run("pools", "set", "db", "--concurrency", "1")
         assert [step.state for step in client.repairs.wait(repair, timeout=60)] == ["succeeded"] * 2
         assert client.repairs.preview("dump").total == 0
+
+
+def test_undone_work_is_shown_until_it_is_marked(shell, target):
+    fail_second_day(shell, target)
+    listed = shell.run("undone")
+    assert listed.startswith("undone work: 2 periods\n")
+    assert max(map(len, listed.splitlines())) <= 80
+    assert "2 periods; see 'tocsin undone'" in shell.run("status")
+    assert "1 period; see 'tocsin undone dump'" in shell.run("jobs", "show", "dump")
+    mark = ("jobs", "mark", "dump", "skipped", "2024-03-31")
+    assert "--downstream skips them too" in shell.run(*mark, "--dry-run")
+    assert len(shell.run("undone", "--json").splitlines()) == 2
+    assert "also skips 1 period of purge" in shell.run(*mark, "--downstream", "--note", "Holiday")
+    assert shell.run("undone") == "undone work: none\n"
+    assert "Holiday" in shell.run("jobs", "periods", "dump", "-s", "skipped", *RANGE)
+    assert shell.run("jobs", "repair", "dump", "--wait") == "nothing to repair\n"
+
+
+def test_deliveries_that_a_pause_dropped_run_only_if_selected(shell, target):
+    shell.run("jobs", "create", "ship", "--on-demand", "--url", f"{target.url}/dump")
+    url = re.search(r"http\S+", shell.run("jobs", "trigger-url", "ship", "--new"))[0]
+    shell.run("jobs", "pause", "ship")
+    for number in range(3):
+        httpx.post(url, json={"number": number}).raise_for_status()
+    assert "3 undone periods" in shell.run("jobs", "resume", "ship")
+    reported = shell.run("jobs", "repair", "ship", "--wait")
+    assert ("tocsin jobs repair ship --undone" in reported, target.calls()) == (True, [])
+    shell.run("jobs", "repair", "ship", "--wait", "--period", re.search(r" id (\S+)", reported)[1])
+    assert len(target.calls()) == 1
+    shell.run("jobs", "repair", "ship", "--undone", "--wait")
+    assert (len(target.calls()), shell.run("undone")) == (3, "undone work: none\n")
+
+
+def test_the_library_lists_marks_and_selects_undone_work(server, shell, target):
+    fail_second_day(shell, target)
+    target.asked.clear()
+    namespace, url = os.environ["TOCSIN_NAMESPACE"], f"http://127.0.0.1:{server.port}"
+    metrics = httpx.get(f"{url}/metrics", headers={"Authorization": f"Bearer {KEY}"}).text
+    assert f'tocsin_undone_periods{{namespace="{namespace}"}} 2.0' in metrics
+    with Client(url, key=KEY, namespace=namespace) as client:
+        (marked,) = client.periods.mark("dump", "done", date(2024, 3, 31), note="By hand")
+        (entry,) = client.periods.undone()
+        assert (marked.status, entry.job_name, entry.period.status) == ("done", "purge", "not_done")
+        client.repairs.wait(client.repairs.start("dump", periods=[entry]), timeout=60)
+        assert (target.calls(), list(client.periods.undone())) == (["POST /purge"], [])

@@ -114,6 +114,7 @@ def series() -> Series:
         StorageLimits(max_jobs=1, max_bytes=1),
         nodes=1,
     )
+    metrics.set_undone_gauge({})
     metrics.set_alert_gauges(
         {}, open_incidents=1, undeliverable_incidents=1, failing_channels=1, problems={}
     )

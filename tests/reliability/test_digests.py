@@ -14,6 +14,7 @@ from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.channels.texts import body_text, format_headline
 from tocsin.channels.webhook import build_payload
 from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import Track
 from tocsin.engine.maintenance.reliability_digests import DigestScheduler
 from tocsin.engine.notifier_port import NotificationError
 from tocsin.store.port import Store
@@ -50,6 +51,7 @@ async def site(store: Store) -> AsyncIterator[Site]:
     await world.join()
     await world.maintain()
     options: dict[str, Any] = {"retry": RetryPolicy(max_attempts=1), "schedule": build.every(DAY)}
+    options["track"] = Track.EVERY
     await world.add(
         build.job("sync", tags=("billing",), **options),
         build.job("invoice", tags=("billing",), **options),
@@ -72,6 +74,7 @@ async def test_each_period_is_sent_once(site: Site) -> None:
     (sent,) = await site.go_to(MONDAY)
     assert format_headline(sent) == "Reliability report, 2025-12-29 to 2026-01-04 (billing)"
     assert body_text(sent).splitlines() == [
+        "Undone work: 1 run",
         "Success rate: 50%",
         "On-time rate: 100%",
         "Incidents: 1",

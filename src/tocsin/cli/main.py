@@ -36,6 +36,7 @@ from tocsin.cli.executions import commands as executions
 from tocsin.cli.host import config, database, doctor, migrate, runner, serve, version
 from tocsin.cli.imports import import_command
 from tocsin.cli.jobs import commands as jobs
+from tocsin.cli.jobs.undone import undone
 from tocsin.cli.monitors import commands as monitors
 from tocsin.cli.pools import commands as pools
 from tocsin.cli.rehearse import command as rehearse
@@ -142,6 +143,7 @@ app.command("reliability", rich_help_panel=_CLIENT_PANEL)(
     with_identity_options(reliability.reliability)
 )
 app.command("status", rich_help_panel=_CLIENT_PANEL)(with_identity_options(status.status))
+app.command("undone", rich_help_panel=_CLIENT_PANEL)(with_identity_options(undone))
 app.command("namespaces", rich_help_panel=_CLIENT_PANEL)(
     with_identity_options(namespaces.namespaces)
 )

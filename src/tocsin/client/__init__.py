@@ -15,6 +15,7 @@ __all__ = [
     "Client",
     "Conflict",
     "DeferredRun",
+    "Entry",
     "Event",
     "Execution",
     "FieldError",

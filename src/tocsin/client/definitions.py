@@ -112,6 +112,7 @@ class JobFields(ScheduleFields, total=False):
     """Channels that get the output of each run that has any."""
     retention: Duration | None
     success_retention: Duration | None
+    track: Literal["every", "latest"] | None
     metadata: Mapping[str, Any]
 
 

@@ -29,6 +29,16 @@ class Period:
     """Its newest executions, newest first."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
+    @property
+    def id(self) -> str:
+        """What names it in a mark or a repair of its job."""
+        return str(self.data["id"])
+
+    @property
+    def status(self) -> str:
+        """``in_progress``, ``done``, ``skipped``, ``check`` or ``not_done``."""
+        return str(self.data["status"])
+
     @classmethod
     def of(cls, data: Mapping[str, Any]) -> "Period":
         """Build a period from its JSON object in an API response."""
@@ -41,6 +51,21 @@ class Period:
             execution_ids=tuple(run["id"] for run in data["executions"]),
             data=data,
         )
+
+
+@dataclass(frozen=True, kw_only=True)
+class Entry:
+    """A period with its job, as on the list of undone work."""
+
+    job_id: str
+    job_name: str
+    period: Period
+
+    @classmethod
+    def of(cls, data: Mapping[str, Any]) -> "Entry":
+        """Build an entry from its JSON object in an API response."""
+        period = Period.of(data["period"])
+        return cls(job_id=data["job_id"], job_name=data["job_name"], period=period)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -142,6 +167,8 @@ class Repair:
     """The first 1,000."""
     more: bool
     """Whether a limit has left open periods to another repair."""
+    other_entries: Sequence[Entry] = ()
+    """The chain's further undone work, which runs only if it is selected."""
     data: Mapping[str, Any] = field(repr=False, compare=False)
 
     @classmethod
@@ -153,5 +180,6 @@ class Repair:
             remaining_total=data["remaining_total"],
             remaining=tuple(map(RemainingPeriod.of, data["remaining"])),
             more=data["more"],
+            other_entries=tuple(map(Entry.of, data.get("other_entries", ()))),
             data=data,
         )

@@ -66,6 +66,8 @@ class Received:
     """The job's parameters, in an embedded function. A URL receives them through placeholders."""
     period: datetime | None = field(default=None, compare=False)
     """The fire time before a calendar moved it."""
+    period_key: str | None = field(default=None, compare=False)
+    """Shared by all runs for one piece of work until that is done. The signature omits it."""
     _seen: _Store = field(default=None, repr=False, compare=False)
     _report_url: str | None = field(default=None, repr=False, compare=False)
 
@@ -226,6 +228,7 @@ def _verify_signature(
         job=lowered.get("tocsin-job-name", ""),
         fire_time=_parse_time(lowered.get("tocsin-fire-time", "")),
         period=_parse_time(lowered.get("tocsin-period", "")),
+        period_key=lowered.get("tocsin-period-key"),
         attempt=int(attempt) if _NUMBER.fullmatch(attempt) else 1,
         body=body,
         _seen=seen,

@@ -7,6 +7,7 @@ from prometheus_client import CollectorRegistry, Gauge, Info, ProcessCollector, 
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components.problem import PROBLEM_KINDS
 from tocsin.domain.errors import StoreError
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State, TriggerKind
@@ -223,6 +224,15 @@ class Metrics(Collector):
         limit.add_metric(["bytes"], limits.max_bytes)
         self._store_gauges = [members, queue, jobs, used, limit]
 
+    def set_undone_gauge(self, by_namespace: Mapping[str, int]) -> None:
+        """Update the size of the list of undone work."""
+        undone = GaugeMetricFamily(
+            "tocsin_undone_periods", "Entries on the list of undone work", labels=["namespace"]
+        )
+        for namespace, count in {DEFAULT_NAMESPACE: 0, **by_namespace}.items():
+            undone.add_metric([namespace], count)
+        self._store_gauges.append(undone)
+
     def set_alert_gauges(
         self,
         monitors: Mapping[str, int],
@@ -313,6 +323,7 @@ STORE_METRICS = frozenset(
         "tocsin_jobs",
         "tocsin_capacity_used",
         "tocsin_capacity_limit",
+        "tocsin_undone_periods",
         "tocsin_monitors",
         "tocsin_incidents_open",
         "tocsin_incidents_undeliverable",

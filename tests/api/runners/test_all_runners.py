@@ -306,3 +306,41 @@ async def test_an_edit_to_all_runners_opens_only_a_part_of_a_long_queue(quick, m
     await runner.poll()
     states = [(await quick.outcome(one))[0] for one in executions]
     assert sorted(states) == ["claimed"] * 3 + ["pending"] * 3
+
+
+async def start_repair(lab, execution, **request):
+    job_id = (await lab.get(execution))["job_id"]
+    await lab.advance(SECOND)
+    plan = (await lab.api.ask("POST", f"{JOBS}/{job_id}/repairs", json=request, status=202)).json()
+    for step in plan["steps"]:
+        await lab.api.store.advance_backfill(step["backfill_id"], now=lab.api.clock.now)
+    await lab.fire()
+    return plan
+
+
+async def test_a_selected_period_runs_only_on_the_hosts_that_have_not_done_it(quick):
+    a, b = await hosts(quick, "allow", schedule={"on_demand": True}, retry={"max_attempts": 1})
+    execution = await quick.trigger()
+    await succeed(a)
+    await b.send(await b.start(), "result", exit_code=1)
+    for exit_code in (1, 0):
+        await start_repair(quick, execution, periods=[{"period": "latest"}])
+        assert await a.poll() == []
+        (offer,) = await b.poll()
+        run = await b.send(offer, "take")
+        assert run["period_key"] == execution != run["execution_id"]
+        await b.send(run["id"], "result", exit_code=exit_code)
+        for backfill_id in await quick.api.store.list_due_backfills(quick.api.clock.now + MINUTE):
+            await quick.api.store.advance_backfill(backfill_id, now=quick.api.clock.now)
+    assert await statuses(quick, run["execution_id"]) == {"b": "succeeded"}
+
+
+@pytest.mark.parametrize("everywhere", [False, True])
+async def test_a_killed_command_that_must_not_repeat_needs_a_check(quick, everywhere):
+    runner = await quick.runner("a")
+    once = {"delivery": "at_most_once", "retry": {"max_attempts": 1}}
+    await quick.job({"all_runners": everywhere}, schedule={"on_demand": True}, **once)
+    await quick.trigger()
+    await runner.send(await runner.start(), "result", signal="SIGKILL")
+    (entry,) = (await quick.api.get("/api/v1/undone"))["items"]
+    assert (entry["period"]["state"], entry["period"]["status"]) == ("uncertain", "check")

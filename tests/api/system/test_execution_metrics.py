@@ -145,6 +145,7 @@ def test_two_registries_do_not_share_anything(metrics: Metrics) -> None:
 
 
 def test_only_one_process_of_a_host_reports_the_alert_counts(metrics):
+    metrics.set_undone_gauge({})
     metrics.set_alert_gauges(
         {}, open_incidents=1, undeliverable_incidents=1, failing_channels=1, problems={}
     )

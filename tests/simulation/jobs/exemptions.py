@@ -51,7 +51,11 @@ EXEMPTIONS = {
         "Job*.track*",
         "POST /undone:*",
     ],
-    "It concerns days, not seconds: see periods/test_billing.py.": ["POST /jobs/{ref}/marks"],
+    "It concerns days, not seconds: see periods/test_billing.py.": [
+        "POST /jobs/{ref}/marks",
+        "RepairIn.periods",
+        "SelectedPeriodIn.*",
+    ],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],

@@ -7535,6 +7535,8 @@ export interface components {
              * @description The jobs that may start if they are done.
              */
             starts: string[];
+            /** Timezone */
+            timezone: string;
         };
         /**
          * MemberIn
@@ -22672,8 +22674,8 @@ export interface operations {
                 from?: string | null;
                 /** @description Page size. */
                 limit?: number;
-                /** @description One of these. */
-                state?: components["schemas"]["PeriodState"][];
+                /** @description Its `state` or `status` is one of these. */
+                state?: ("in_progress" | "done" | "uncertain" | "open" | "waived" | "unknown" | "dropped" | "skipped" | "check" | "not_done")[];
                 /** @description Included too; by default now. */
                 to?: string | null;
             };

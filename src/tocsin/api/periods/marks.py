@@ -32,6 +32,7 @@ class MarkResultOut(TypedDict):
     """The periods of a mark, and its effect on other jobs."""
 
     periods: list[JobPeriodOut]
+    timezone: str
     starts: Annotated[list[str], Field(description="The jobs that may start if they are done.")]
     dependents: Annotated[
         list[PeriodOfJobOut],
@@ -53,7 +54,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     ) -> Response:
         data = await read_json(request, context.body_limits.body)
         view = await marks(request).mark(target, data, preview=preview)
+        schedule = view.subject.spec.schedule
         result: MarkResultOut = {
+            "timezone": schedule.timezone if schedule else "UTC",
             "periods": [period_json(view.subject, period) for period in view.periods],
             "starts": list(view.starts),
             "dependents": list(map(entry_json, view.dependents)),

@@ -1,6 +1,6 @@
 """The requests and responses about periods, and their rendering."""
 
-from typing import Annotated, Literal
+from typing import TYPE_CHECKING, Annotated, Literal
 
 from pydantic import BaseModel, Field
 from typing_extensions import TypedDict
@@ -24,6 +24,10 @@ MAX_RUNS = 20
 MAX_COLUMNS = 200
 
 _Bound = Annotated[str | None, Field(max_length=64, examples=["2026-12-01"])]
+if TYPE_CHECKING:
+    _StateOrStatus = str
+else:
+    _StateOrStatus = Literal[tuple(member.value for member in (*PeriodState, *Status))]
 
 
 class PeriodFilter(BaseModel):
@@ -34,7 +38,8 @@ class PeriodFilter(BaseModel):
     ] = None
     to: Annotated[_Bound, Field(description="Included too; by default now.")] = None
     state: Annotated[
-        list[PeriodState], Field(max_length=len(PeriodState), description="One of these.")
+        list[_StateOrStatus],
+        Field(max_length=20, description="Its `state` or `status` is one of these."),
     ] = []
     limit: Limit = 100
     cursor: CursorText = None

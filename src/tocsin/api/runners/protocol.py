@@ -252,6 +252,7 @@ def _command_json(taken: TakenRun) -> dict[str, object]:
         "job_name": execution.job_name,
         "fire_time": format_fire_time(execution.logical_time),
         "period": format_fire_time(execution.nominal_time),
+        "period_key": execution.period_key,
         "not_before_ms": execution.logical_time,
         "attempt": taken.run.attempt.number,
         "command": target.command,

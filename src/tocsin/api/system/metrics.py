@@ -36,10 +36,12 @@ def metrics_endpoint(context: ApiContext) -> Handler:
                 present, usage = await stats.read_for_metrics()
                 nodes = await context.services.cluster.count_live_nodes()
                 alerts = await context.services.alert_stats.count_for_metrics()
+                undone = await context.services.periods.count_for_metrics()
         except (StoreError, TimeoutError):
             metrics.set_store_down()
         else:
             metrics.set_store_gauges(present, usage, stats.limits, nodes=nodes)
+            metrics.set_undone_gauge(undone)
             metrics.set_alert_gauges(
                 {health.value: count for health, count in alerts.monitors.healths.items()},
                 open_incidents=alerts.open_incidents,

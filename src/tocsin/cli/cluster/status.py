@@ -16,6 +16,7 @@ from tocsin.cli.display.output import (
     print_json,
     single_line,
 )
+from tocsin.cli.jobs.periods import format_undone
 from tocsin.cli.remote.api import connect
 
 
@@ -32,9 +33,10 @@ def status(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
             "ready": response.is_success,
             "readiness": readiness,
             "stats": client.get("/stats"),
-            # An old server has neither of these routes.
+            # An old server has none of these routes.
             "cluster": client.get_optional("/cluster") or {},
             "alerting": client.get_optional("/alerting") or {},
+            "undone": (client.get_optional("/undone", limit=1) or {}).get("total"),
         }
     if as_json:
         print_json(report)
@@ -61,6 +63,8 @@ def _print_status(report: Item) -> None:
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
     table.add("Jobs", _format_counts(stats.get("jobs") or {}))
+    if report["undone"]:
+        table.add("Undone", format_undone(report["undone"]))
     executions = dict(stats.get("executions") or {})
     live = {name: executions.pop(name) for name in ("pending", "claimed") if name in executions}
     if waiting := stats.get("waiting_for_runner"):

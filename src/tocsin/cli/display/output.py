@@ -36,6 +36,7 @@ STATE_WORDS = {
     "held": "healthy",
     "lapsed": "unreachable",
     "in_progress": "in progress",
+    "not_done": "not done",
 }
 """The words that are shown for some of the API's states of executions, nodes and periods."""
 
@@ -62,6 +63,8 @@ STATE_STYLES = {
     "deleted": "dim",
     "in progress": "cyan",
     "done": "green",
+    "not done": "bold red",
+    "check": "yellow",
     "open": "bold red",
     "uncertain": "yellow",
 }

@@ -44,6 +44,7 @@ from tocsin.cli.jobs.definition import (
     without_none,
 )
 from tocsin.cli.jobs.details import print_confirmation, print_execution, print_job
+from tocsin.cli.jobs.marks import build_mark_command
 from tocsin.cli.jobs.ndjson_import import import_jobs
 from tocsin.cli.jobs.parameters import JobRef, JobRefs
 from tocsin.cli.jobs.parents import format_job_schedule
@@ -152,7 +153,7 @@ def list_jobs(
 def show(job: JobRef, server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> None:
     """Show a job with its schedule, policies and last result."""
     path = resource_path("jobs", job)
-    show_with_pause(server, path, print_job, as_json=as_json, with_children=True)
+    show_with_pause(server, path, print_job, as_json=as_json, is_job=True)
 
 
 app.command(rich_help_panel=READ_PANEL)(periods)
@@ -242,7 +243,7 @@ def trigger(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Run a job now, without changing its schedule. Alias: jobs run."""
+    """Run a job now, or for a date. Alias: jobs run."""
     payload = {} if body is None else {"body": read_json_option("--body", body)}
     payload |= without_none({"params": parse_pairs("--param", param, "="), "fire_time": fire_time})
     headers = {} if idempotency_key is None else {"Idempotency-Key": idempotency_key}
@@ -255,6 +256,7 @@ def trigger(
 
 app.command(rich_help_panel=CONTROL_PANEL)(backfill)
 app.command(rich_help_panel=CONTROL_PANEL)(repair)
+app.command(rich_help_panel=CONTROL_PANEL)(build_mark_command("job"))
 app.command("trigger-url", rich_help_panel=CONTROL_PANEL)(trigger_url)
 
 

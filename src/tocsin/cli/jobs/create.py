@@ -309,6 +309,14 @@ def create(
             autocompletion=complete_choices("at-least-once", "at-most-once"),
         ),
     ] = None,
+    track: Annotated[
+        str | None,
+        _policy(
+            help="every: list the periods that are not done; latest: do not; '' to unset.",
+            metavar="MODE",
+            autocompletion=complete_choices("every", "latest"),
+        ),
+    ] = None,
     retention: Annotated[
         str | None,
         _policy(

@@ -88,6 +88,7 @@ OPTIONS = {
     "delivery": "--delivery",
     "success": "--success",
     "retention": "--retention",
+    "track": "--track",
     "success_retention": "--success-retention",
     "params": "--param",
     "description": "--description",
@@ -360,7 +361,7 @@ def build_job_definition(options: Mapping[str, Any], *, as_patch: bool = False) 
         for parent in parents:
             part = part.setdefault(parent, {})
         part[name] = value
-    for name in ("pool", "wait", "owner", "retention", "success_retention"):
+    for name in ("pool", "wait", "owner", "track", "retention", "success_retention"):
         if definition.get(name) == "":
             definition[name] = None
     if options["param"] and "params" not in definition:

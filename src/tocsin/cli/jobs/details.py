@@ -26,13 +26,14 @@ from tocsin.cli.display.output import (
     single_line,
 )
 from tocsin.cli.jobs.parents import add_parent_rows, add_wait_rows
+from tocsin.cli.jobs.periods import format_undone
 from tocsin.cli.runners.results import is_command_result, print_command_result
 from tocsin.domain.instant import Millis
 
 _MAX_BODY = 2_000
 _OUTPUT_LINES = 10
 _REASONS = {
-    "superseded": "a user started another run for its period",
+    "superseded": "a user marked its period, or started another run for it",
     "replaced": "the job's next run took its place",
     "not_needed": "the original of a standby has run",
 }
@@ -110,6 +111,11 @@ def print_job(job: Item) -> None:
     if warning := job.get("warning"):
         table.add("Warning", Text(warning, style="yellow"))
     _add_policy_rows(table, job)
+    work = job.get("work") or {}
+    if job.get("track") or work.get("track") == "every":
+        table.add("Tracks", "the latest period" if job.get("track") == "latest" else "every period")
+    if count := work.get("undone"):
+        table.add("Undone", format_undone(count, job["name"]))
     kept = (("retention", "executions"), ("success_retention", "successes"))
     if retention := [f"{what} {job[field]}" for field, what in kept if job.get(field)]:
         table.add("Retention", ", ".join(retention))

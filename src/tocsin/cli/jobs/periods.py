@@ -30,8 +30,9 @@ from tocsin.cli.remote.errors import requiring_version
 from tocsin.cli.remote.operations import NEWEST_NOTE
 
 PERIODS_VERSION = "0.4.0"
+MARKS_VERSION = "0.5.0"
 
-_STATES = ("in_progress", "done", "uncertain", "open", "waived", "unknown", "dropped")
+_STATES = ("in-progress", "done", "skipped", "check", "not-done")
 _MIN_TEXT_WIDTH = 20
 
 RangeStart: TypeAlias = Annotated[
@@ -98,31 +99,39 @@ def print_periods(
     header: bool = False,
     indent: int = 0,
     with_runs: bool = False,
+    with_ids: bool = False,
 ) -> None:
     """Print periods with their state and its reason, which is wrapped and never cut."""
     rows = [
         (
             Text(format_in_zone(period["fire_time"], zone)),
-            format_state(period["state"]),
+            format_state(period.get("status") or period["state"]),
             Text(_explain_period(period, zone)),
-            period["executions"] if with_runs else (),
+            period,
         )
         for period in listed
     ]
     if header:
-        rows.insert(0, (Text("PERIOD", "bold"), Text("STATE", "bold"), Text("REASON", "bold"), ()))
+        rows.insert(0, (Text("PERIOD", "bold"), Text("STATE", "bold"), Text("REASON", "bold"), {}))
     out = console()
     time_width = max((len(time) for time, *_ in rows), default=0) + 2
     state_width = max((len(state) for _, state, *_ in rows), default=0) + 2
     margin = indent + time_width + state_width
-    for time, state, reason, runs in rows:
+    for time, state, reason, period in rows:
         line = Text.assemble(" " * indent, time, " " * (time_width - len(time)), state)
         line.pad_right(margin - len(line))
         for part in reason.wrap(out, max(_MIN_TEXT_WIDTH, out.width - margin)):
             part.rstrip()
             out.print(line.append_text(part), soft_wrap=True)
             line = Text(" " * margin)
-        for run in runs:
+        if (
+            (with_ids or with_runs)
+            and "id" in period
+            and (period["trigger_id"] or period["custom"])
+        ):
+            # No date names such a period.
+            out.print(Text(f"{' ' * indent}  id {period['id']}", "dim"), soft_wrap=True)
+        for run in period.get("executions", ()) if with_runs else ():
             trigger = "repair" if run.get("repair") else run["trigger"]
             line = Text.assemble(f"  {run['id']}  {trigger:<9} ", format_state(run["state"]))
             out.print(line.append(f" {run['reason']}" if run["reason"] else ""), soft_wrap=True)
@@ -151,3 +160,9 @@ def describe_uncertain(count: int) -> str:
 def count_periods(count: int) -> str:
     """Return a number of periods in words, such as ``1 period``."""
     return f"{count:,} period{'' if count == 1 else 's'}"
+
+
+def format_undone(count: int, job: str = "") -> Text:
+    """Return the number of undone periods, and the command that lists them."""
+    command = f"tocsin undone {job}".strip()
+    return Text(f"{count_periods(count)}; see '{command}'", style="yellow")

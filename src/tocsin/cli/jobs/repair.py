@@ -20,12 +20,14 @@ from tocsin.cli.display.output import (
 from tocsin.cli.jobs.backfill import add_failure_rows, format_result, wait_for_backfill
 from tocsin.cli.jobs.parameters import JobRef
 from tocsin.cli.jobs.periods import (
+    MARKS_VERSION,
     PERIODS_VERSION,
     RangeEnd,
     RangeStart,
     count_periods,
     print_periods,
 )
+from tocsin.cli.jobs.undone import print_entries, print_remedies
 from tocsin.cli.remote.api import connect, resource_path
 from tocsin.cli.remote.errors import errors_with_option_names, requiring_version
 
@@ -35,12 +37,26 @@ if TYPE_CHECKING:
 MAX_SHOWN = 10
 """Periods for each job, except in a dry run."""
 
+_OPTIONS = {"from": "--from", "to": "--to", "periods": "--period"}
+
 
 def repair(
     *,
     job: JobRef,
     start: RangeStart = None,
     end: RangeEnd = None,
+    period: Annotated[
+        list[str] | None,
+        typer.Option(
+            "--period",
+            metavar="[JOB=]PERIOD",
+            help="Run this date, time or id, even if it needs a check; repeatable.",
+        ),
+    ] = None,
+    undone: Annotated[
+        bool,
+        typer.Option("--undone", help="Run the chain's listed periods that are not done."),
+    ] = False,
     dry_run: Annotated[
         bool, typer.Option("--dry-run", help="Only list what would run and what would remain.")
     ] = False,
@@ -51,11 +67,16 @@ def repair(
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,
 ) -> None:
-    """Run the open periods of a job and its descendants, parents first."""
+    """Run the failed periods of a job and its descendants, parents first."""
     if dry_run and wait:
         raise usage_error("--wait: cannot be combined with --dry-run")
-    path, request = resource_path("jobs", job, "repairs"), {"from": start, "to": end}
-    with connect(server) as client, errors_with_option_names({"from": "--from", "to": "--to"}):
+    if (period or undone) and (start or end):
+        raise usage_error("--from and --to: cannot be combined with --period or --undone")
+    path = resource_path("jobs", job, "repairs")
+    request: Item = {"from": start, "to": end}
+    with connect(server) as client, errors_with_option_names(_OPTIONS):
+        if period or undone:
+            request = {"periods": _select(client, path, period or [], undone=undone)}
         with requiring_version(client.server, PERIODS_VERSION, "repairs"):
             found = client.call("POST", f"{path}:preview" if dry_run else path, body=request)
         if not as_json:
@@ -71,11 +92,27 @@ def repair(
         print_json(found)
     else:
         _print_remaining(found, dry_run=dry_run)
+        _print_other_entries(found)
         if (steps := found["steps"]) and not (dry_run or wait):
             name = steps[0]["job_name"] if len(steps) == 1 else "JOB"
             print_note(f"'tocsin jobs backfill {name}' shows a job's progress")
     if wait and not _is_complete(found):
         raise typer.Exit(int(ExitCode.FAILED))
+
+
+def _select(client: "Client", path: str, texts: list[str], *, undone: bool) -> list[Item]:
+    with requiring_version(client.server, MARKS_VERSION, "selections of periods"):
+        client.get("/undone", limit=1)
+    parts = (text.rpartition("=") for text in texts)
+    choices = client.call("POST", f"{path}:preview", body={})["choices"] if undone else ()
+    return [
+        *({"period": period} | ({"job": job} if job else {}) for job, _, period in parts),
+        *(
+            {"job": choice["job_id"], "period": choice["period"]["id"]}
+            for choice in choices
+            if choice["preselected"]
+        ),
+    ]
 
 
 def _wait_for_step(client: "Client", step: Item) -> Item:
@@ -91,7 +128,12 @@ def _is_complete(found: Item) -> bool:
 def _print_steps(found: Item, *, dry_run: bool) -> None:
     steps = found["steps"]
     if not steps:
-        print_line("nothing can be repaired" if found["remaining_total"] else "nothing to repair")
+        if found.get("other_entries_total"):
+            print_line("nothing is selected")
+        else:
+            print_line(
+                "nothing can be repaired" if found["remaining_total"] else "nothing to repair"
+            )
         return
     verb = "would repair" if dry_run else "repairing"
     print_line(f"{verb} {count_periods(found['total'])}{', in this order' * (len(steps) > 1)}:")
@@ -100,6 +142,9 @@ def _print_steps(found: Item, *, dry_run: bool) -> None:
         console().print(title, count_periods(step["total"]), sep="  ", soft_wrap=True)
         shown = step["periods"] if dry_run else step["periods"][:MAX_SHOWN]
         print_periods(shown, load_zone(step["timezone"]), indent=3)
+        values = (", ".join(map("=".join, params.items())) for params in step.get("params", ()))
+        for sent in dict.fromkeys(filter(None, values)) if dry_run else ():
+            print_line(f"   sends {single_line(sent)}")
         if more := step["total"] - len(shown):
             print_line(f"   and {more:,} more")
 
@@ -130,6 +175,16 @@ def _print_remaining(found: Item, *, dry_run: bool) -> None:
             print_line(f"\nand {total:,} more{'' if dry_run else '; --dry-run lists them'}")
     if found["more"]:
         print_note("more periods are open than one repair takes; repair again after its end")
+
+
+def _print_other_entries(found: Item) -> None:
+    if total := found.get("other_entries_total"):
+        heading = f"\nUndone work that runs only if you select it: {count_periods(total)}"
+        console().print(Text(heading, style="yellow"))
+        print_entries(found["other_entries"][:MAX_SHOWN])
+        if total > MAX_SHOWN:
+            print_line(f"\nand {total - MAX_SHOWN:,} more; 'tocsin undone' lists them")
+        print_remedies(found["other_entries"])
 
 
 def _print_advice(advice: str) -> None:

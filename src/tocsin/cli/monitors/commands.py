@@ -30,6 +30,7 @@ from tocsin.cli.display.output import (
     print_json,
 )
 from tocsin.cli.jobs.definition import parse_time_option
+from tocsin.cli.jobs.marks import build_mark_command
 from tocsin.cli.jobs.preview import print_preview
 from tocsin.cli.monitors.create import create, update
 from tocsin.cli.monitors.details import format_health, print_confirmation, print_monitor
@@ -149,6 +150,7 @@ app.command("update", rich_help_panel=WRITE_PANEL)(update)
 app.command("apply", rich_help_panel=WRITE_PANEL)(apply_monitors_command)
 app.command("import", rich_help_panel=WRITE_PANEL)(import_monitors)
 app.command("import-healthchecks", rich_help_panel=WRITE_PANEL)(import_healthchecks)
+app.command(rich_help_panel=CONTROL_PANEL)(build_mark_command("monitor"))
 
 
 @app.command(rich_help_panel=CONTROL_PANEL)

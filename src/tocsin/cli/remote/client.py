@@ -112,10 +112,10 @@ class Client(Transport):
         with errors_with_option_names({name: f"--{name.replace('_', '-')}" for name in params}):
             return super().get(path, **{name: v for name, v in params.items() if v != ""})
 
-    def get_optional(self, path: str) -> dict[str, Any] | None:
+    def get_optional(self, path: str, **params: Any) -> dict[str, Any] | None:
         """GET a resource under ``/api/v1``; return ``None`` if the server responds with 404."""
         try:
-            resource: dict[str, Any] = self.get(path)
+            resource: dict[str, Any] = self.get(path, **params)
         except ApiError as error:
             if error.status != 404:
                 raise

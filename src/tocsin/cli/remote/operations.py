@@ -67,7 +67,7 @@ def show_with_pause(
     display: Callable[[Item], None],
     *,
     as_json: bool,
-    with_children: bool = False,
+    is_job: bool = False,
 ) -> None:
     """Show a job or monitor like ``show_item``; its details say why it is paused."""
     with connect(server) as client:
@@ -75,11 +75,12 @@ def show_with_pause(
         if not as_json and "paused" in {item.get("status"), item.get("health")}:
             with suppress(ApiError):  # Older servers lack the route.
                 item |= client.get(f"{path}/pause")
-        if with_children and not as_json:
+        if is_job and not as_json:
             with suppress(ApiError):
                 item["children"] = [
                     one["name"] for one in client.get(f"{path}/dependencies")["children"]
                 ]
+                item["work"] = client.get(f"{path}/periods:summary")
     (print_json if as_json else display)(item)
 
 

@@ -1,13 +1,16 @@
 """API operations on periods and repairs."""
 
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Literal
 
 from ..models import Backfill
-from ..period_models import Period, PeriodGrid, Repair
+from ..period_models import Entry, Period, PeriodGrid, Repair
 from .backfills import Backfills, Bound, format_range
 from .resources import _path
 from .transport import Transport
+
+Selection = Iterable[Entry | Period | Bound]
 
 
 class Periods:
@@ -35,25 +38,65 @@ class Periods:
         path = _path("jobs", job, "periods") + ":grid"
         return PeriodGrid.of(self._transport.get(path, limit=limit, cursor=cursor))
 
+    def undone(self, job: str | None = None, *, limit: int | None = None) -> Iterator[Entry]:
+        """Yield the undone work of one job or of all, newest first."""
+        for entry in self._transport.pages("/undone", limit, job=job):
+            yield Entry.of(entry)
+
+    def mark(
+        self,
+        name: str,
+        status: Literal["done", "skipped"],
+        *periods: Period | Bound,
+        note: str | None = None,
+        downstream: bool = False,
+        monitor: bool = False,
+    ) -> Sequence[Period]:
+        """Record that periods of a job, or of a ``monitor``, were done elsewhere or are not wanted.
+
+        A period can be a date, a time, ``"latest"`` or ``"next"``. ``downstream`` also skips the
+        periods that need them. Raises ``Conflict`` during a call.
+        """
+        path = _path("monitors" if monitor else "jobs", name, "marks")
+        named = [_name_period(period) for period in periods]
+        body = {"status": status, "periods": named, "note": note, "downstream": downstream}
+        marked = self._transport.call("POST", path, body=body)
+        return tuple(map(Period.of, marked["periods"]))
+
 
 class Repairs:
     """Operations on repairs, which run the open periods of a job and its descendants.
 
-    The optional range is read like that of a backfill.
+    The optional range is read like that of a backfill. ``periods`` selects exactly what runs
+    instead, even if that needs a check.
     """
 
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
         self._backfills = Backfills(transport)
 
-    def preview(self, job: str, start: Bound | None = None, end: Bound | None = None) -> Repair:
+    def preview(
+        self,
+        job: str,
+        start: Bound | None = None,
+        end: Bound | None = None,
+        *,
+        periods: Selection | None = None,
+    ) -> Repair:
         """Return what a repair would run and leave, and change nothing."""
-        path, body = _path("jobs", job, "repairs") + ":preview", format_range(start, end)
+        path, body = _path("jobs", job, "repairs") + ":preview", _request(start, end, periods)
         return Repair.of(self._transport.call("POST", path, body=body))
 
-    def start(self, job: str, start: Bound | None = None, end: Bound | None = None) -> Repair:
+    def start(
+        self,
+        job: str,
+        start: Bound | None = None,
+        end: Bound | None = None,
+        *,
+        periods: Selection | None = None,
+    ) -> Repair:
         """Start a repair; raise ``Conflict`` if one of its jobs has a running backfill."""
-        path, body = _path("jobs", job, "repairs"), format_range(start, end)
+        path, body = _path("jobs", job, "repairs"), _request(start, end, periods)
         return Repair.of(self._transport.call("POST", path, body=body, once=True))
 
     def wait(self, repair: Repair, *, timeout: float | None = None) -> Sequence[Backfill]:
@@ -69,3 +112,19 @@ class Repairs:
             left = None if timeout is None else timeout - (time.monotonic() - began)
             ended.append(self._backfills.wait(listed[step.backfill_id], timeout=left))
         return ended
+
+
+def _request(start: Bound | None, end: Bound | None, periods: Selection | None) -> object:
+    if periods is None:
+        return format_range(start, end)
+    selected = [
+        {"job": item.job_id, "period": item.period.id}
+        if isinstance(item, Entry)
+        else {"period": _name_period(item)}
+        for item in ([periods] if isinstance(periods, str) else periods)
+    ]
+    return {**format_range(start, end), "periods": selected}
+
+
+def _name_period(period: Period | Bound) -> object:
+    return period.id if isinstance(period, Period) else format_range(period, None)["from"]

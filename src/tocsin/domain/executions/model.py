@@ -1,9 +1,10 @@
 """Executions (one run of a job for one fire time) and their attempts."""
 
+from collections.abc import Mapping
 from enum import StrEnum
 from functools import lru_cache
 from hashlib import blake2b
-from typing import Final
+from typing import Any, Final, cast
 
 from msgspec.structs import replace
 
@@ -157,6 +158,11 @@ class Attempt(Value, frozen=True, kw_only=True, gc=False):
     """False if no runner started the command; ``started_at`` is then when the wait began."""
     sent: bool = True
     """False if a call timed out, or an ``at_most_once`` call failed, before any was written."""
+
+    @property
+    def shares(self) -> Mapping[str, Mapping[str, Any]]:
+        """With ``all_runners``, the result on each runner."""
+        return cast("Mapping[str, Any]", (self.details or {}).get("runners", {}))
 
 
 class Execution(Value, frozen=True, kw_only=True, gc=False):

@@ -49,6 +49,8 @@ class RunContext(Value, frozen=True, kw_only=True, omit_defaults=True):
     """The delivery mode of its call, if an edit has changed the job's since."""
     period_key: str | None = None
     """The value of ``Tocsin-Period-Key``, if that is not the run's id."""
+    done_runners: tuple[str, ...] = ()
+    """With ``all_runners``, those on which an earlier run has done the period."""
 
 
 NO_CONTEXT = RunContext()

@@ -38,9 +38,9 @@ def list_periods(
     before: PeriodKey,
     *,
     limit: int,
-    states: Collection[PeriodState] = (),
+    states: Collection[str] = (),
 ) -> PeriodPage:
-    """List the periods from a time on and before a key, in some states or in all."""
+    """List the periods from a time on and before a key, with some states or statuses, or all."""
     only_unsettled = bool(states) and UNSETTLED.issuperset(states)
     batches = _read_batches(reader, job, first, before, limit + 1, unsettled=only_unsettled)
     items: list[Period] = []
@@ -49,7 +49,11 @@ def list_periods(
         items += (
             period
             for period in periods
-            if (period.state in states if states else period.reason is not Cause.SCHEDULE_CHANGED)
+            if period.state in states
+            or (
+                period.reason is not Cause.SCHEDULE_CHANGED
+                and (not states or period.status in states)
+            )
         )
         if len(items) > limit:
             return PeriodPage(items[:limit], items[limit - 1].key)

@@ -120,6 +120,7 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         wait=None,
         covers=None,
         repair=False,
+        done_runners=(),
         at_most_once=None,
         variant=key.variant if before.input is None else "",
         trigger_id=key.trigger_id,

@@ -336,5 +336,6 @@ def has_unknown_outcome(job: Job, run: Execution) -> bool:
     last = run.attempts[-1] if run.attempts else None
     if last is None or not (last.started and last.sent and last.error_kind):
         return False
-    was_killed = last.error_kind is ErrorKind.EXIT and "signal" in (last.details or ())
+    results = (last.details or {}, *last.shares.values())
+    was_killed = last.error_kind is ErrorKind.EXIT and any("signal" in ended for ended in results)
     return was_killed or last.error_kind in NO_RESPONSE or last.http_status in GATEWAY_ERRORS

@@ -37,21 +37,23 @@ def send_time(period: Period) -> Millis:
 
 
 def build_digest(
-    report: ReliabilityReport, name: str, title: str, tags: list[str]
+    report: ReliabilityReport, name: str, title: str, tags: list[str], undone: int = 0
 ) -> ReportSummary:
     """Build the weekly or monthly message that summarizes a reliability report for a channel."""
     period = report.period
     dates = {"from": format_day(period.start), "to": format_day(period.end - 1)}
     query = {"month": str(period)} if period.is_month else dates
+    owed = [f"Undone work: {undone:,} {'run' if undone == 1 else 'runs'}"] if undone else []
     return ReportSummary(
         title=f"{title}, {period}" + (f" ({', '.join(tags)})" if tags else ""),
-        lines=tuple(_digest_lines(report)),
+        lines=(*owed, *_digest_lines(report)),
         path=f"/reliability?{urlencode({**query, 'tag': tags}, doseq=True)}",
         data={
             "digest": name,
             "tags": [*tags],
             "period": period_json(period),
             **comparison_json(report.current, report.previous),
+            "undone": undone,
             "worst": [row_json(row, period) for row in report.worst[:LISTED]],
             "slower": [row_json(row, period) for row in report.slower[:LISTED]],
         },

@@ -16,6 +16,7 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.model import ErrorKind, Reason
 from tocsin.domain.executions.output import OutputShare
 from tocsin.domain.executions.output_keywords import apply_keywords
+from tocsin.domain.executions.run_context import NO_CONTEXT
 from tocsin.domain.instant import SECOND, Millis
 from tocsin.domain.runners.model import Runner
 from tocsin.domain.targets.all_runners_output import LINE_SEPARATOR, split_shared_lines
@@ -358,8 +359,11 @@ def _combine_results(results: Mapping[str, WorkerResult]) -> WorkerResult:
 
 
 def _needs_no_retry(run: DeferredRun, name: str) -> bool:
-    earlier: list[Any] = [(one.details or {}).get("runners", {}) for one in run.execution.attempts]
-    return any(one.get(name, {}).get("status") in {"succeeded", "skipped"} for one in earlier)
+    execution = run.execution
+    return name in (execution.context or NO_CONTEXT).done_runners or any(
+        attempt.shares.get(name, {}).get("status") in {"succeeded", "skipped"}
+        for attempt in execution.attempts
+    )
 
 
 def _not_started_result(error: str) -> WorkerResult:

@@ -9,9 +9,10 @@ from tocsin.engine.clock import Clock
 from tocsin.store.port import DocumentStore, ReliabilityStore
 from tocsin.store.port.documents import Document, DocumentKind
 from tocsin.store.port.maintenance import PendingWork
+from tocsin.store.port.periods import PeriodStore, UndoneQuery
 
 
-class _Store(DocumentStore, ReliabilityStore, Protocol): ...
+class _Store(DocumentStore, PeriodStore, ReliabilityStore, Protocol): ...
 
 
 class DigestScheduler:
@@ -57,6 +58,10 @@ class DigestScheduler:
         query = ReliabilityQuery(period=period, namespace=digest.namespace, tags=frozenset(tags))
         report = await self._store.reliability_report(query, now=now)
         if report.complete:
-            summary = build_digest(report, digest.name, str(digest.data["title"]), tags)
+            undone = await self._store.count_undone(
+                UndoneQuery(namespace=digest.namespace, all_tags=tags)
+            )
+            title = str(digest.data["title"])
+            summary = build_digest(report, digest.name, title, tags, undone.listed)
             await self._store.queue_digest(digest, summary, period_end=period.end, now=now)
         return report.complete

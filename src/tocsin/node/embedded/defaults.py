@@ -19,7 +19,7 @@ APSCHEDULER_DEFAULTS: Final[JobFields] = {
 
 _ALLOWED = (
     *("timezone", "timeout", "retry", "delivery", "overlap", "misfire", "pool", "tags", "owner"),
-    *("links", "notify_output", "retention", "success_retention", "metadata"),
+    *("links", "notify_output", "retention", "success_retention", "track", "metadata"),
 )
 
 

@@ -214,6 +214,7 @@ def _bind_call_argument(
         job=execution.job_name,
         fire_time=datetime.fromtimestamp(execution.logical_time / 1_000, UTC),
         period=datetime.fromtimestamp(execution.nominal_time / 1_000, UTC),
+        period_key=execution.period_key,
         attempt=len(execution.attempts) + 1,
         body=body,
         params=params,

@@ -1,6 +1,6 @@
 """Listing a job's periods, the grid of its chain, and undone work."""
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Mapping
 from typing import NamedTuple, Protocol
 
 from msgspec.structs import replace
@@ -13,7 +13,7 @@ from tocsin.domain.periods.grid import Grid, build_grid
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.listing import PeriodPage, list_periods
 from tocsin.domain.periods.reader import PeriodReader
-from tocsin.domain.periods.state import Period, PeriodState
+from tocsin.domain.periods.state import Period
 from tocsin.domain.periods.tracking import find_latest_period, find_track
 from tocsin.services.common.local_times import read_local_range
 from tocsin.services.common.scope import AuditedService
@@ -56,7 +56,7 @@ class PeriodService(AuditedService[_Store]):
         *,
         start: str | None,
         end: str | None,
-        states: Collection[PeriodState],
+        states: Collection[str],
         before: PeriodKey | None,
         limit: int,
     ) -> tuple[Job, PeriodPage]:
@@ -109,6 +109,10 @@ class PeriodService(AuditedService[_Store]):
             limit=limit,
         )
         return await self._store.list_undone(query, now=self._now())
+
+    async def count_for_metrics(self) -> Mapping[str, int]:
+        """Count the undone work of every namespace that has any."""
+        return await self._store.count_undone_by_namespace()
 
     async def dismiss_expired(self) -> int:
         """Forget how many entries of the caller's jobs have expired, and return that number."""

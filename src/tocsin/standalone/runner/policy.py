@@ -22,7 +22,7 @@ KILL_AFTER = 10.0
 
 RUN_VARIABLE = "TOCSIN_RUN_ID"
 
-_VARIABLES = ("execution_id", "job_id", "job_name", "fire_time", "period", "attempt")
+_VARIABLES = ("execution_id", "job_id", "job_name", "fire_time", "period", "period_key", "attempt")
 
 
 class NotStarted(Exception):

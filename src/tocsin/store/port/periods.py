@@ -27,6 +27,7 @@ class UndoneQuery:
 
     namespace: str
     any_tags: Sequence[str] | None = None
+    all_tags: Sequence[str] = ()
     job_id: str | None = None
     """A job that matches the other fields."""
     before: EntryPosition | None = None

@@ -136,5 +136,6 @@ def _match(table: Table, query: UndoneQuery) -> list[ColumnElement[bool]]:
     if query.job_id is not None and table is undone_periods:
         return [table.c.job_id == query.job_id]
     tags = [] if query.any_tags is None else [list(map(sanitize_text, query.any_tags))]
+    tags += ([sanitize_text(tag)] for tag in query.all_tags)
     of_job = [] if query.job_id is None else [table.c.job_id == query.job_id]
     return [table.c.namespace == query.namespace, *of_job, *tag_conditions(tags, table.c.job_id)]

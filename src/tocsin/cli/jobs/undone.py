@@ -1,0 +1,82 @@
+"""The command ``tocsin undone``."""
+
+from collections.abc import Iterable, Sequence
+from typing import Annotated
+
+import typer
+from rich.text import Text
+
+from tocsin.cli.common.failure import usage_error
+from tocsin.cli.common.parameters import DEFAULT_SERVER, AsJson, Limit, Server, ShowAll
+from tocsin.cli.common.times import load_zone
+from tocsin.cli.display.output import (
+    Item,
+    console,
+    print_json,
+    print_json_lines,
+    print_line,
+    print_note,
+)
+from tocsin.cli.jobs.periods import MARKS_VERSION, count_periods, print_periods
+from tocsin.cli.remote.api import connect
+from tocsin.cli.remote.errors import requiring_version
+from tocsin.cli.remote.operations import NEWEST_NOTE
+
+
+def undone(
+    *,
+    job: Annotated[str | None, typer.Argument(metavar="JOB", help="Only this job.")] = None,
+    dismiss: Annotated[
+        bool, typer.Option("--dismiss-expired", help="Forget how many entries have expired.")
+    ] = False,
+    limit: Limit = 50,
+    everything: ShowAll = False,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
+) -> None:
+    """List the work that is not done, or needs a check."""
+    if dismiss and job:
+        raise usage_error("--dismiss-expired: applies to all jobs; leave out JOB")
+    with connect(server) as client, requiring_version(client.server, MARKS_VERSION, "undone work"):
+        if dismiss:
+            result = client.call("POST", "/undone:dismiss")
+            if as_json:
+                print_json(result)
+            else:
+                print_line(f"dismissed {count_periods(result['dismissed'])}")
+            return
+        entries = client.pages("/undone", limit=None if everything else limit, job=job)
+        if as_json:
+            print_json_lines(entries)
+            return
+        listed, counts = list(entries), client.get("/undone", limit=1, job=job)
+    print_line(f"undone work: {count_periods(counts['total']) if listed else 'none'}")
+    if listed:
+        print_entries(listed)
+        print_remedies(listed)
+    if len(listed) < counts["total"]:
+        print_note(NEWEST_NOTE.format(limit))
+    if expired := counts["expired"]:
+        print_note(f"{count_periods(expired)} expired undone; --dismiss-expired removes this note")
+
+
+def print_entries(entries: Iterable[Item]) -> None:
+    """Print periods below the names of their jobs."""
+    by_job: dict[str, list[Item]] = {}
+    for entry in entries:
+        by_job.setdefault(entry["job_name"], []).append(entry)
+    for name, own in by_job.items():
+        console().print(Text(f"\n{name}", style="bold"), soft_wrap=True)
+        periods = (entry["period"] for entry in own)
+        print_periods(periods, load_zone(own[0]["timezone"]), indent=3, with_ids=True)
+
+
+def print_remedies(entries: Sequence[Item]) -> None:
+    """Print the commands that settle listed periods."""
+    names = {entry["job_name"] for entry in entries}
+    job = names.pop() if len(names) == 1 else "JOB"
+    print_line("")
+    if any(entry["period"]["status"] == "not_done" for entry in entries):
+        print_line(f"To run all that are not done:  tocsin jobs repair {job} --undone")
+    print_line(f"To run one:                    tocsin jobs repair {job} --period DATE|ID")
+    print_line(f"If it is done or not wanted:   tocsin jobs mark {job} done|skipped DATE|ID")
