@@ -30,7 +30,6 @@ from tocsin.store.postgres import PostgresStore, check_schema, migrate
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.postgres.statements import PostgresStatements
 from tocsin.store.sql.all_tables import metadata
-from tocsin.store.sql.common.tables import facts
 
 pytestmark = pytest.mark.needs("postgres")
 
@@ -108,9 +107,8 @@ async def test_what_an_older_program_stored_is_kept(server: PostgresServer) -> N
         conn.exec_driver_sql(daily_partition(NOW))
         with transaction(conn, "BEGIN"):
             new = [new_job(running), new_job(once), NewJob(job=stored, timer=None)]
-            facts.create(conn)  # Today's code looks there for an unfinished batch.
-            Within(conn, statements).create_jobs(new, limits=NO_LIMITS)
-            facts.drop(conn)
+            with with_claim_schema(conn):
+                Within(conn, statements).create_jobs(new, limits=NO_LIMITS)
             Within(conn, statements).register(node())
             with with_claim_schema(conn):
                 Within(conn, statements).claim(claim_request(NOW), plan_fires)

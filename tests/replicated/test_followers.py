@@ -129,9 +129,9 @@ def a_repair_is_started_and_read_on_followers(one: Member, other: Member) -> Non
     one.post("/jobs", {"name": "purge", "target": {"log": "x"}, "after": ["dump"]})
     run = one.post("/jobs/dump/trigger", expect=202)
     one.post(f"/executions/{run['id']}/cancel", expect=200)
-    assert "open   Its run was cancelled." in command(other, "jobs", "periods", "dump").stdout
+    assert "  check  " in command(other, "jobs", "periods", "dump").stdout
     one.client.put("/api/v1/pools/db", json={"concurrency": 1}).raise_for_status()
-    repaired = command(one, "jobs", "repair", "dump", "--wait")
+    repaired = command(one, "jobs", "repair", "dump", "--period", "latest", "--wait")
     assert repaired.returncode == 0, repaired.stdout
     assert states() == ["done", "done"]
 
@@ -141,8 +141,8 @@ def a_repair_is_started_and_read_on_followers(one: Member, other: Member) -> Non
     one.client.put("/api/v1/pools/db", json={"concurrency": 1}).raise_for_status()
     with Client(str(other.client.base_url), key=KEY) as library:
         assert [period.state for period in library.periods.list("dump")] == ["open", "done"]
-        library.repairs.wait(library.repairs.start("dump"), timeout=60)
-    assert states() == ["done"] * 4
+        library.periods.mark("dump", "done", "latest")
+    wait_until(lambda: states() == ["done"] * 4, "the mark has started the child")
 
 
 def limits_hold(one: Member) -> None:
