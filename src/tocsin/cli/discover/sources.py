@@ -13,7 +13,7 @@ from tocsin.cli.files.text_input import read_input
 from tocsin.cli.files.unit_files import read_timer_files
 from tocsin.importers.discovery.crontab import Crontab, make_crontab
 from tocsin.importers.discovery.timers import Timer
-from tocsin.standalone.adopt.crontabs import SPOOLS
+from tocsin.standalone.cron.crontabs import SPOOLS
 
 BACKUP_SUFFIXES = (".dpkg-", ".rpm", ".bak", ".swp", "~")
 """Suffixes of files in ``cron.d`` that cron ignores."""

@@ -12,11 +12,11 @@ from contextlib import suppress
 from pathlib import Path
 
 from tocsin.standalone.adopt.cron_session import find_uncopied_settings
-from tocsin.standalone.adopt.crontabs import is_cron_running
 from tocsin.standalone.adopt.handover import back_up, move_to_cron, move_to_runner
 from tocsin.standalone.adopt.plan import CrontabPlan, Line, plan_adoption
 from tocsin.standalone.adopt.server import Server
 from tocsin.standalone.adopt.undo_plan import plan_undo
+from tocsin.standalone.cron.crontabs import is_cron_running
 from tocsin.standalone.repeats import warn_about_repeats
 from tocsin.standalone.runner.addresses import find_servers
 from tocsin.standalone.runner.config import ConfigError

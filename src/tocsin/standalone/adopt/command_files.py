@@ -16,7 +16,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tocsin.files import write_private_file
-from tocsin.standalone.adopt.crontabs import HostCrontab
+from tocsin.standalone.cron.crontabs import HostCrontab
 from tocsin.standalone.runner.files import ConfigFiles
 
 STAGED_START = "2100-01-01T00:00:00Z"

@@ -12,9 +12,9 @@ from pathlib import Path
 
 from tocsin.files import write_private_file
 from tocsin.standalone.adopt.command_files import file_path, pause_command, write_command
-from tocsin.standalone.adopt.crontabs import disable_lines, enable_lines
 from tocsin.standalone.adopt.plan import CrontabPlan
 from tocsin.standalone.adopt.server import Server
+from tocsin.standalone.cron.crontabs import disable_lines, enable_lines
 from tocsin.standalone.runner.failure import Failed
 from tocsin.standalone.runner.files import ConfigFiles
 

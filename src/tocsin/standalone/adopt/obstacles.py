@@ -8,7 +8,7 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 
-from tocsin.standalone.adopt.crontabs import HostCrontab, is_cron_running
+from tocsin.standalone.cron.crontabs import HostCrontab, is_cron_running
 from tocsin.standalone.runner.failure import Failed, run_program
 
 _ACCEPTED_LINE = re.compile(

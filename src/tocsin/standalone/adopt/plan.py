@@ -10,14 +10,14 @@ from typing import Any
 
 from tocsin.standalone.adopt.command_files import Origin, file_path, read_origins, staged_commands
 from tocsin.standalone.adopt.cron_session import read_cron_session
-from tocsin.standalone.adopt.crontabs import (
+from tocsin.standalone.adopt.obstacles import find_obstacle
+from tocsin.standalone.adopt.server import Server
+from tocsin.standalone.cron.crontabs import (
     HostCrontab,
     enable_lines,
     find_crontabs,
     is_cronie,
 )
-from tocsin.standalone.adopt.obstacles import find_obstacle
-from tocsin.standalone.adopt.server import Server
 from tocsin.standalone.runner.check import check_command
 from tocsin.standalone.runner.config import Command, parse_config
 from tocsin.standalone.runner.failure import Failed

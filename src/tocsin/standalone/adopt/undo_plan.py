@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 
 from tocsin.standalone.adopt.command_files import Origin, file_path, read_origins, staged_commands
-from tocsin.standalone.adopt.crontabs import disabled_lines, find_crontabs
 from tocsin.standalone.adopt.plan import CrontabPlan, Line
+from tocsin.standalone.cron.crontabs import disabled_lines, find_crontabs
 from tocsin.standalone.runner.files import ConfigFiles
 
 

@@ -1,0 +1,1 @@
+"""Reading the crontabs of a host, for the watcher, the runner and the importers."""
