@@ -38,6 +38,10 @@ def _run() -> None:
         from tocsin.standalone.runner.main import main as run_runner
 
         sys.exit(run_runner(sys.argv[2:], tocsin.__version__))
+    if sys.argv[1:3] == ["watch", "host"]:
+        from tocsin.standalone.watch.command import main as watch_host
+
+        sys.exit(watch_host([word.replace("--help-all", "--help") for word in sys.argv[3:]]))
     if os.getpid() == 1:
         import signal
 

@@ -219,7 +219,7 @@ def test_a_file_that_needs_a_base_url_leads_to_that_input(visit):
 
 
 @pytest.mark.exhaustive
-@pytest.mark.parametrize("scheduler", ["Kubernetes", "Celery", "APScheduler"])
+@pytest.mark.parametrize("scheduler", ["Host", "Kubernetes", "Celery", "APScheduler"])
 def test_connecting_a_source_ends_with_an_alert_to_the_existing_channel(
     visit, node, receiver, scheduler
 ):

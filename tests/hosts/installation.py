@@ -39,6 +39,13 @@ def download_wheels(target: Path) -> None:
     subprocess.run([*download, f"--dest={target}", *pins], env=env, check=True)
 
 
+def install_ansible(target: Path) -> Path:
+    """Install Ansible into a directory, for the host's ``PYTHONPATH``."""
+    command = ["uv", "pip", "install", "-q", _PYTHON, f"--target={target}", "ansible-core"]
+    subprocess.run(command, env=INSTALLER_ENVIRONMENT | {"PATH": os.environ["PATH"]}, check=True)
+    return target
+
+
 def upload_downloads(host: Host, downloads: Path) -> None:
     """Put the checkout in ``/root/checkout``, and point pip at the wheels."""
     host.upload(downloads, "/root")

@@ -1,57 +1,23 @@
 """Generate job, monitor and secret names from commands and URLs."""
 
 import re
-import shlex
 from collections.abc import Collection, Hashable
 from hashlib import sha256
-from itertools import islice
 from unicodedata import normalize
 
 from tocsin.importers.references import PLACEHOLDER, format_placeholders
+from tocsin.standalone.cron.commands import (
+    INTERPRETERS,
+    SCRIPT_EXTENSION,
+    basename,
+    find_main_statement,
+)
 
 MAX_NAME_LENGTH = 100
 _MAX_STEM_LENGTH = MAX_NAME_LENGTH - 4
 
-_SEPARATORS = frozenset({"&&", "||", ";", "|", "&", "(", ")", "{", "}", ";;", "|&"})
-_SETUP_COMMAND_NAMES = """
-. : [ [[ } cd command declare done echo esac eval exit export false fi let local mkdir printf read
-set sleep source test touch true ulimit umask unset wait
-"""
-_SETUP_COMMANDS = frozenset(_SETUP_COMMAND_NAMES.split())
-"""Shell commands that only prepare for a line's main command, and so give no job its name."""
 
-_WRAPPERS = {
-    # For each: the options that take a value, and the number of operands before the command.
-    **dict.fromkeys(
-        ("!", "{", "do", "elif", "else", "exec", "if", "then", "until", "while"), ("", 0)
-    ),
-    "caffeinate": ("", 0),
-    "chronic": ("", 0),
-    "chrt": ("", 1),
-    "chroot": ("", 1),
-    "cronic": ("", 0),
-    "doas": ("uC", 0),
-    "env": ("uCS", 0),
-    "flock": ("wEc", 1),
-    "ionice": ("cnp", 0),
-    "nice": ("n", 0),
-    "nohup": ("", 0),
-    "runuser": ("ugG", 0),
-    "setsid": ("", 0),
-    "stdbuf": ("ioe", 0),
-    "su": ("cs", 1),
-    "sudo": ("ugpCTrt", 0),
-    "taskset": ("", 1),
-    "time": ("fo", 0),
-    "timeout": ("ks", 1),
-    "xvfb-run": ("ensf", 0),
-}
-_INTERPRETERS = re.compile(
-    r"(ba|da|k|z)?sh|python[\d.]*|perl|php[\d.]*|ruby|node|java|Rscript|run-parts"
-)
-_CONTAINERS = re.compile(r"(docker|podman|nerdctl)(-compose)?")
 _SUBCOMMAND = re.compile(r"[a-z][a-z_:-]+")
-_EXTENSION = re.compile(r"\.(sh|bash|py|pl|php|rb|js|mjs|ts|jar|R|exe|phar)$")
 _URL = re.compile(r"[^:/?#]+://([^/?#]*)([^?#]*)(?:\?([^#]*))?")
 _ROUTING_SEGMENT = re.compile(r"api|v\d+|crons?|jobs?|tasks?|internal|(web)?hooks?")
 _OPAQUE_SEGMENT = re.compile(r"(?=.*\d)[^ ]{20,}|[^${\n]*[${].*")
@@ -60,8 +26,6 @@ _GENERIC_SEGMENT = re.compile(
     r"[\d._-]*|all|api|check|clean-?up|cron|daily|execute|health|hook|hourly|index|now|ping|process"
     r"|queue|refresh|retry|run|start|status|sync|tick|trigger|update|webhook|weekly|wp-cron"
 )
-_MAX_WORDS = 200
-"""How many words of a command are examined to derive a job name."""
 
 
 def make_name(prefix: str, name_hint: str, *, keep_distinct: bool = False) -> str:
@@ -163,7 +127,7 @@ def name_from_url(url: str) -> str:
             or (words and _ROUTING_SEGMENT.fullmatch(segment))
         ):
             continue
-        words.append(_EXTENSION.sub("", segment))
+        words.append(SCRIPT_EXTENSION.sub("", segment))
         if not _GENERIC_SEGMENT.fullmatch(words[-1]):
             break
     else:
@@ -173,87 +137,23 @@ def name_from_url(url: str) -> str:
 
 def name_from_command(command: str) -> str:
     """Suggest a name: the main program of a command line, and its subcommand if any."""
-    statements = [list(_strip_wrapper_commands(words)) for words in _split_statements(command)]
-    main = [words for words in statements if words and not _is_setup_command(words)]
-    words = next(iter(main or statements), [])
+    words = find_main_statement(command)
     if not words:
         return ""
     program, *rest = words
     if basename(program) in {"curl", "wget"}:
         urls = [*rest, *(re.sub(r"^\$\{?\w+\}?/", "http:///", word) for word in reversed(rest))]
         return name_from_url(next(filter(_URL.match, urls), "")) or basename(program)
-    if _INTERPRETERS.fullmatch(basename(program)):
+    if INTERPRETERS.fullmatch(basename(program)):
         if rest[:1] == ["-c"] and len(rest) > 1:
             return name_from_command(rest[1])
         scripts = [word for word in rest if not word.startswith("-")]
         if scripts:
             program, rest = scripts[0], rest[rest.index(scripts[0]) + 1 :]
-    name = _EXTENSION.sub("", basename(program))
+    name = SCRIPT_EXTENSION.sub("", basename(program))
     if rest and _SUBCOMMAND.fullmatch(rest[0]):
         name = f"{name}-{rest[0]}"
     return name
-
-
-def is_common_program(word: str) -> bool:
-    """Return whether a word names a shell keyword or a program that crontabs often run."""
-    name = basename(word)
-    return name in {*_WRAPPERS, *_SETUP_COMMANDS, "curl", "wget", "find", "for"} or bool(
-        _INTERPRETERS.fullmatch(name) or _CONTAINERS.fullmatch(name)
-    )
-
-
-def _is_setup_command(words: list[str]) -> bool:
-    # Debian's cron files wait with: perl -e 'sleep int(rand(43200))'
-    inline = words[1:2] in (["-e"], ["-c"]) and not basename(words[0]).endswith("sh")
-    return words[0] in _SETUP_COMMANDS or (inline and "sleep" in "".join(words[2:3]))
-
-
-def _split_statements(command: str) -> list[list[str]]:
-    """Split a command line into the words of each statement, tolerating syntax errors."""
-    lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
-    lexer.commenters = ""
-    lexer.whitespace_split = True
-    statements: list[list[str]] = [[]]
-    try:
-        for word in islice(lexer, _MAX_WORDS):
-            if word in _SEPARATORS:
-                statements.append([])
-            else:
-                statements[-1].append(word)
-    except ValueError:  # a quote is not closed
-        pass
-    return statements
-
-
-def _strip_wrapper_commands(words: list[str]) -> list[str]:
-    """Strip leading assignments and wrapper programs such as ``sudo``."""
-    while words:
-        if re.match(r"\w+=", words[0]):
-            words = words[1:]
-            continue
-        base = basename(words[0])
-        takes_value, between = _WRAPPERS.get(base, ("", -1))
-        if _CONTAINERS.fullmatch(base) and (verb := _index_of_any(words, "exec", "run")):
-            takes_value, between, words = "uewvpf", 1, words[verb:]
-        if between < 0:
-            break
-        words = words[1:]
-        while words and words[0].startswith("-"):
-            has_value = len(words[0]) == 2 and words[0][1] in takes_value
-            words = words[1 + has_value :]
-        words = words[between:]
-        if words[:1] == ["-c"]:
-            return _strip_wrapper_commands(_split_statements(" ".join(words[1:2]))[0])
-    return words
-
-
-def _index_of_any(words: list[str], *candidates: str) -> int:
-    return next((at for at, word in enumerate(words) if word in candidates), 0)
-
-
-def basename(path: str) -> str:
-    """Return the last component of a path."""
-    return path.rstrip("/").rpartition("/")[2]
 
 
 def slugify(text: str) -> str:

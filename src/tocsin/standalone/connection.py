@@ -37,6 +37,7 @@ class Connection:
         headers: Mapping[str, str],
         body: bytes,
         *,
+        method: str = "POST",
         timeout: float = TIMEOUT,
         while_waiting: Callable[[], None] | None = None,
     ) -> tuple[int, bytes]:
@@ -47,12 +48,12 @@ class Connection:
         try:
             reused = self._socket is not None
             try:
-                return self._exchange(path, headers, body, timeout, while_waiting)
+                return self._exchange((method, path), headers, body, timeout, while_waiting)
             except (OSError, ValueError) as error:
                 if not reused or is_timeout(error):
                     raise
             self.close()  # the server had closed the idle connection
-            return self._exchange(path, headers, body, timeout, while_waiting)
+            return self._exchange((method, path), headers, body, timeout, while_waiting)
         except BaseException:
             self.close()
             raise
@@ -87,16 +88,17 @@ class Connection:
 
     def _exchange(
         self,
-        path: str,
+        request: tuple[str, str],
         headers: Mapping[str, str],
         body: bytes,
         timeout: float,
         while_waiting: Callable[[], None] | None,
     ) -> tuple[int, bytes]:
+        method, path = request
         stream = self._socket = self._socket or self._connect()
         fields = {**self._headers, "Content-Length": str(len(body)), **headers}
         stream.settimeout(TIMEOUT)
-        stream.sendall(format_head(f"POST {self._target}{path}", fields) + body)
+        stream.sendall(format_head(f"{method} {self._target}{path}", fields) + body)
         stream.settimeout(1.0 if while_waiting else timeout)
         deadline = time.monotonic() + timeout
 

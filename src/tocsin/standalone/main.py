@@ -1,4 +1,4 @@
-"""The entry point of the standalone zip archive, with the commands ``exec`` and ``runner``."""
+"""The entry point of the standalone zip archive."""
 
 from __future__ import annotations
 
@@ -10,11 +10,13 @@ Usage: tocsin exec --monitor NAME [OPTIONS] -- COMMAND
        tocsin runner [OPTIONS]
        tocsin runner setup --server URL --token TOKEN
        tocsin runner adopt [--undo] [CRONTAB...]
+       tocsin watch host --server URL --key KEY
        tocsin --version
 
   exec     Run a command, and report its start and its end to a monitor.
   runner   Run the commands of jobs on this host; setup installs it, and adopt
            moves the crontabs to it.
+  watch    Monitor this host's crontabs and timers, without editing them.
 
 All accept --help. The other commands are in the tocsin package.
 """
@@ -67,6 +69,10 @@ def _run(version: str) -> None:
         if args[1:2] in (["setup"], ["adopt"]):
             rest = [args[1], *leading, *args[2:]]
         sys.exit(run_runner(rest, version))
+    if args[:2] == ["watch", "host"]:
+        from tocsin.standalone.watch.command import main as watch_host
+
+        sys.exit(watch_host([*leading, *args[2:]]))
     if name == ["exec"]:
         from tocsin.standalone.exec.wrapper import parse_args, run
 

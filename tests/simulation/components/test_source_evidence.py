@@ -176,3 +176,23 @@ def test_two_environments_with_one_key_give_a_warning_unless_it_is_a_deploy():
         assert "different keys or brokers" in only_alert(site)[0]["error"]
 
     simulate(story)
+
+
+@pytest.mark.parametrize("status", ["ended", "skipped"])
+def test_a_run_without_a_result_ends_a_miss_but_no_failure(status):
+    async def story(site):
+        async def run(*numbers):
+            for number in numbers:
+                shown = await report(site, status, run=str(number))
+                await sleep(MINUTE)
+            return shown["health"], len((await site.api("GET", "/incidents?open=true"))["items"])
+
+        await start_source(site, {"key": "job", "schedule": MINUTELY})
+        assert await run(1, 2, 3) == ("unknown" if status == "ended" else "new", 0)
+        await sleep(2 * MINUTE)
+        assert only_alert(site)
+        assert await run(4) == ("unknown", 0)
+        await report(site, "failed", run="5")
+        assert await run(6) == ("down", 1)
+
+    simulate(story)

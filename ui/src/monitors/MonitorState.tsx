@@ -28,6 +28,7 @@ export function MonitorState({ monitor }: { monitor: MonitorOut }) {
             {condition}
           </h2>
           {down && monitor.error && <div className="error-line">{monitor.error}</div>}
+          {monitor.no_result && <div>{monitor.no_result.replace(/^[^:]*/, "Why")}</div>}
           {(monitor.links.length > 0 || monitor.owner) && (
             <div className="help">
               <Links links={monitor.links} />

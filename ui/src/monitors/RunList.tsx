@@ -1,5 +1,5 @@
 import { Button, Loader } from "@mantine/core";
-import { IconCheck, IconLoader2, IconNote, IconQuestionMark, IconX } from "@tabler/icons-react";
+import { IconCheck, IconLoader2, IconMinus, IconNote, IconQuestionMark, IconX } from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Fragment, type ReactNode, useId, useState } from "react";
 import { bandsQuery } from "../api/queries";
@@ -25,6 +25,8 @@ const size = { size: 14, stroke: 2.25, "aria-hidden": true } as const;
 const STATES: Record<MonitorRun["status"], { label: string; tone: Tone; icon: ReactNode }> = {
   succeeded: { label: "Succeeded", tone: "good", icon: <IconCheck {...size} /> },
   failed: { label: "Failed", tone: "bad", icon: <IconX {...size} /> },
+  ended: { label: "Result unknown", tone: "quiet", icon: <IconQuestionMark {...size} /> },
+  skipped: { label: "Skipped", tone: "quiet", icon: <IconMinus {...size} /> },
   running: { label: "Running", tone: "busy", icon: <IconLoader2 {...size} className="turning" /> },
   lost: { label: "No end reported", tone: "quiet", icon: <IconQuestionMark {...size} /> },
   log: { label: "Log", tone: "quiet", icon: <IconNote {...size} /> },

@@ -29,7 +29,7 @@ type HealthFields = Pick<
   | "paused_until"
   | "last_report_at"
 > &
-  Partial<Pick<MonitorOut, "entry">>;
+  Partial<Pick<MonitorOut, "entry" | "no_result">>;
 
 /** Describes a monitor's health, such as `Up since Thu 01:30`. */
 export function describeHealth(monitor: HealthFields, zone: string, now: number): string {
@@ -43,7 +43,7 @@ export function describeHealth(monitor: HealthFields, zone: string, now: number)
     unknown: () =>
       monitor.reason === "silent"
         ? `Unknown since ${since}: due during a Tocsin outage`
-        : `Unknown since ${since}: waiting for the next report`,
+        : `Unknown since ${since}: ${monitor.no_result?.split(":")[0] ?? "waiting for the next report"}`,
     new: () => {
       if (monitor.entry && monitor.last_report_at) return "Waiting for the first result";
       return deadline && Date.parse(deadline) < now

@@ -4,7 +4,7 @@ import type { MonitorOut, ReportOut } from "../api/schema";
 export interface MonitorRun {
   /** The id of its newest report. */
   id: string;
-  status: "succeeded" | "failed" | "running" | "lost" | "log";
+  status: "succeeded" | "failed" | "ended" | "skipped" | "running" | "lost" | "log";
   run: string;
   /** `null` if no start was reported. */
   startedAt: string | null;
@@ -31,7 +31,7 @@ export function groupIntoRuns(
   const awaitingStart = new Map<string, MonitorRun>();
   for (const report of reports) {
     const at = report.told_at ?? report.at;
-    const ends = report.status === "succeeded" || report.status === "failed";
+    const ends = ["succeeded", "failed", "ended", "skipped"].includes(report.status);
     let run = ends || report.status === "log" ? undefined : awaitingStart.get(report.run);
     if (!run) {
       const alive = live.some((active) => active.run === report.run);

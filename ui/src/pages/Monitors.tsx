@@ -42,7 +42,7 @@ export default function Monitors() {
           {all === undefined ? "" : `${filtered ? "Filtered from " : ""}${count(all, "monitor")}`}
         </span>
         <div className="actions">
-          <LinkButton variant="default" to="/start/import">
+          <LinkButton variant="default" to="/start/import?from=host">
             Import
           </LinkButton>
           <Guarded reason={refusal("define")}>

@@ -6,7 +6,8 @@ import { StepPage } from "./StepPage";
 import { STARTS } from "./starts";
 
 const ORIGINS = [
-  { value: "file", label: "Crontab or file" },
+  { value: "host", label: "Host" },
+  { value: "file", label: "File" },
   { value: "kubernetes", label: "Kubernetes" },
   { value: "celery", label: "Celery" },
   { value: "apscheduler", label: "APScheduler" },

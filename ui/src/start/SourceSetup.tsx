@@ -16,6 +16,13 @@ const INSTALL_CLIENT = "Install the Python client from Tocsin's checkout (pip in
 
 /** How to connect each scheduler, by the `kind` that its adapter sends. */
 const ADAPTERS = {
+  host: {
+    entries: "scheduled job",
+    instruction:
+      "Run this on a Linux host with systemd. It shows the crontab lines and timers that it will watch, and asks first. It edits none of them.",
+    code: 'curl -fsSO "$TOCSIN_SERVER/tocsin.pyz"\nsudo -E python3 tocsin.pyz watch host',
+    guide: "monitoring/host.md",
+  },
   kubernetes: {
     entries: "CronJob",
     instruction:

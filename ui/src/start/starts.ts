@@ -15,7 +15,7 @@ export const STARTS = {
   },
   import: {
     title: "Bring what you have",
-    description: "Paste a crontab or an export, or connect Kubernetes, Celery or APScheduler.",
+    description: "Watch a host's cron, Kubernetes or Celery, or paste a crontab or an export.",
     steps: { create: "Import", connect: "Connect your jobs", alert: "Test the alert" },
   },
 } as const;

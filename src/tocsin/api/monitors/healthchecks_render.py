@@ -23,6 +23,8 @@ _STATUSES = {
 _TYPES = {
     ReportStatus.STARTED: "start",
     ReportStatus.SUCCEEDED: "success",
+    ReportStatus.ENDED: "log",
+    ReportStatus.SKIPPED: "log",
     ReportStatus.FAILED: "fail",
     ReportStatus.HEARTBEAT: "log",
     ReportStatus.LOG: "log",

@@ -36,6 +36,7 @@ def monitor_json(record: MonitorWithState, now: Millis, *, ping_base: str | None
         ),
         "reason": state.trouble,
         "error": state.error,
+        "no_result": state.no_result if state.health is Health.UNKNOWN else None,
         "failures_in_a_row": state.failures,
         "due_at": format_optional(due),
         "deadline_at": None if due is None else format_instant(report_deadline(spec, due)),

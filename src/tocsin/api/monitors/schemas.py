@@ -81,6 +81,7 @@ class MonitorOut(TypedDict):
     since: Annotated[Instant, Field(description="When it entered this health.")]
     reason: Annotated[Trouble | None, Field(description="Why it is down, or unknown.")]
     error: Annotated[str | None, Field(description="Of the last failure.")]
+    no_result: Annotated[str | None, Field(description="Why the last run has left it `unknown`.")]
     failures_in_a_row: int
     due_at: Annotated[Instant | None, Field(description="When the next report is due.")]
     deadline_at: Annotated[Instant | None, Field(description="The deadline for that report.")]
@@ -108,7 +109,7 @@ class ReportOut(TypedDict):
     """A report from a monitored program."""
 
     id: str
-    status: Literal["started", "succeeded", "failed", "heartbeat", "log"]
+    status: Literal["started", "succeeded", "failed", "heartbeat", "log", "ended", "skipped"]
     at: Instant
     told_at: Annotated[
         Instant | None, Field(description="When it happened, by the sender's clock.")

@@ -23,6 +23,8 @@ _SOURCES = (
     "domain/__init__.py",
     "domain/secrets/__init__.py",
     "domain/secrets/encodings.py",
+    "domain/sources/__init__.py",
+    "domain/sources/names.py",
     "files.py",
     "standalone/**/*.py",
 )

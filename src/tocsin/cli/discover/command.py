@@ -124,9 +124,9 @@ def _scan_crontabs_and_timers(
 ) -> "list[ScanResult]":
     from tocsin.cli.discover.sources import load_crontab, load_timer, local_crontabs, local_timers
     from tocsin.importers.discovery.crontab import scan_crontab
-    from tocsin.importers.discovery.rewrite import find_monitor_names
     from tocsin.importers.discovery.timers import scan_timer
     from tocsin.importers.names import NameAllocator
+    from tocsin.standalone.cron.commands import find_monitor_names
 
     if files:
         timers = [load_timer(path) for path in files if path.endswith(".timer")]

@@ -74,6 +74,8 @@ def print_monitor(monitor: Item) -> None:
     out.print()
     table = DetailView()
     table.add_pause(monitor, now)
+    if reason := monitor.get("no_result"):
+        table.add("No result", Text(str(reason), style="yellow"))
     if error := monitor.get("error"):
         table.add("Error", Text(str(error), style="red"))
     if (failures := monitor.get("failures_in_a_row") or 0) > 1:

@@ -9,9 +9,20 @@ import typer
 
 from tocsin.cli.common.failure import usage_error
 from tocsin.cli.common.groups import create_command_group
+from tocsin.cli.common.identity import get_identity_option
 from tocsin.cli.common.parameters import DEFAULT_SERVER, Server, complete_zones
 
 app = create_command_group("Monitor every job of another scheduler.")
+
+
+@app.command("host", context_settings={"allow_extra_args": True, "ignore_unknown_options": True})
+def watch_host(context: typer.Context) -> None:
+    """Monitor this host's crontabs and systemd timers, without editing them."""
+    from tocsin.standalone.watch.command import main
+
+    given = {name: get_identity_option(name) for name in ("key", "namespace")}
+    options = (f"--{name}={value}" for name, value in given.items() if value)
+    raise typer.Exit(main([*options, *context.args]))
 
 
 @app.command("kubernetes")

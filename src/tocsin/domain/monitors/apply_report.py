@@ -35,7 +35,14 @@ from tocsin.domain.monitors.start_end_pairing import (
     measure_run_duration,
     replace_run,
 )
-from tocsin.domain.monitors.state import RESULTS, MonitorState, MonitorUpdate, Report, ReportStatus
+from tocsin.domain.monitors.state import (
+    NO_RESULTS,
+    RESULTS,
+    MonitorState,
+    MonitorUpdate,
+    Report,
+    ReportStatus,
+)
 from tocsin.domain.monitors.transitions import (
     build_signal,
     mark_down,
@@ -82,6 +89,8 @@ def apply_classified_report(monitor: Monitor, state: MonitorState, report: Repor
         return _apply_part(monitor, state, report)
     if report.status in RESULTS:
         return _apply_result(monitor, state, report)
+    if report.status in NO_RESULTS:
+        return _apply_end_without_result(monitor, state, report)
     handle = _apply_start if report.status is ReportStatus.STARTED else _apply_heartbeat
     return handle(monitor, _record_last_seen(state, report), report)
 
@@ -186,7 +195,7 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
         began = at - (duration or 0) if run is None else run.last_start
         if previous := state.ends.get(report.run):  # A retry with the same id.
             began = max(began, min(previous.at, at))
-        after = _record_last_seen(after, received)
+        after = replace(_record_last_seen(after, received), no_result=None)
         if report.manual:
             after = _record_manual_run(monitor, after, report)
         else:
@@ -199,6 +208,28 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
         else:
             update = _apply_success(monitor, state, after, report, began)
     return update if report is received else replace(update, report=report)
+
+
+def _apply_end_without_result(
+    monitor: Monitor, state: MonitorState, report: Report
+) -> MonitorUpdate:
+    """Satisfy the due time. That ends an alert about a missing run, but none about a failure."""
+    at, is_skipped = report.happened_at, report.status is ReportStatus.SKIPPED
+    if not (report.run or is_skipped):  # The reporter could not see whether runs have started.
+        if state.alerting or state.due_at is None or state.due_at > at:
+            return MonitorUpdate(state=state, report=replace(report, ignored=True))
+        after, text = expect_from(monitor.spec, state, at), "may have run"
+    else:
+        run, after = end_run(monitor.spec, _record_last_seen(state, report), report)
+        after = _record_run(monitor, after, report, at if run is None else run.last_start, at)
+        after, text = replace(after, misses=0, wait_until=None), "ran, result unknown"
+    is_overlong = state.trouble is Trouble.OVERRUN and any(run.expired for run in after.runs)
+    if state.trouble is Trouble.FAILED or (is_skipped and (is_overlong or not state.alerting)):
+        return update_state_only(monitor, state, after)
+    text = ": ".join(filter(None, ["skipped" if is_skipped else text, report.error]))
+    signals = (build_signal(monitor, SignalKind.UP, at),) if state.alerting else ()
+    after = replace(after, alerting=False, held_since=None, no_result=text)
+    return set_health(monitor, state, after, Health.UNKNOWN, at, detail=text, signals=signals)
 
 
 def _apply_success(

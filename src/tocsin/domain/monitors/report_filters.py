@@ -6,7 +6,7 @@ from tocsin.domain.duration import format_duration
 from tocsin.domain.executions.keywords import describe_mismatch, find_keyword
 from tocsin.domain.instant import Millis
 from tocsin.domain.monitors.model import MonitorSpec, UnmatchedPolicy
-from tocsin.domain.monitors.state import Report, ReportStatus
+from tocsin.domain.monitors.state import NO_RESULTS, Report, ReportStatus
 
 
 def classify_report(spec: MonitorSpec, report: Report) -> Report:
@@ -32,7 +32,7 @@ def check_duration(spec: MonitorSpec, report: Report, duration: Millis | None) -
 
 def _classify_by_keywords(spec: MonitorSpec, report: Report) -> Report:
     """Reclassify a report by keywords in its body. An explicit failure stays a failure."""
-    if report.status is ReportStatus.FAILED or report.will_retry:
+    if report.status is ReportStatus.FAILED or report.will_retry or report.status in NO_RESULTS:
         return report
     body = report.body or b""
     if keyword := find_keyword(spec.failure_keywords, body):

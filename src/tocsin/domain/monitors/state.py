@@ -29,10 +29,15 @@ class ReportStatus(StrEnum):
     FAILED = "failed"
     HEARTBEAT = "heartbeat"
     LOG = "log"
+    ENDED = "ended"
+    """The run is over, and its result is unknown."""
+    SKIPPED = "skipped"
+    """It started on time, and had nothing to do."""
 
 
 RESULTS = frozenset({ReportStatus.SUCCEEDED, ReportStatus.FAILED})
-"""The statuses that end a run."""
+NO_RESULTS = frozenset({ReportStatus.ENDED, ReportStatus.SKIPPED})
+"""Together, the statuses that end a run."""
 
 
 class Report(Value, frozen=True, kw_only=True):
@@ -228,6 +233,8 @@ class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=
     """The parts that succeeded before those that started them, each with its own new parts."""
     queue: str | None = None
     """The URL of the queue through which the last report came, if any."""
+    no_result: str | None = None
+    """Why the last run has left the monitor unknown."""
 
     def health_at(self, now: Millis) -> Health:
         """Return the health to display, which is ``LATE`` if a healthy monitor is overdue."""

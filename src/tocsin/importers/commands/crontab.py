@@ -7,12 +7,13 @@ from tocsin.domain.secrets.credential_patterns import mask_credentials
 from tocsin.importers.discovery.conditions import adapt_shell_conditions
 from tocsin.importers.discovery.crontab import DOUBLE_BACKSLASH, Crontab, scan_crontab
 from tocsin.importers.discovery.results import Machine, ScheduledCommand
-from tocsin.importers.discovery.rewrite import find_monitor_name, split_cron_stdin
+from tocsin.importers.discovery.rewrite import find_monitor_name
 from tocsin.importers.errors import InvalidFile, Untranslatable
 from tocsin.importers.names import name_from_command, slugify
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import ImportCollector
 from tocsin.importers.shell.lists import find_outside_variables
+from tocsin.standalone.cron.lines import split_cron_stdin
 
 AT_BOOT = "it runs when the machine starts; leave it in cron"
 

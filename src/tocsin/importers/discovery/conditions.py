@@ -2,16 +2,15 @@
 
 import re
 
-from tocsin.importers.discovery.rewrite import SHELLS, split_cron_stdin
+from tocsin.importers.discovery.rewrite import SHELLS
 from tocsin.importers.shell.lists import split_list
+from tocsin.standalone.cron.commands import LEADING_TEST, fails_if_locked
+from tocsin.standalone.cron.lines import split_cron_stdin
 
 SKIP_IF_FALSE = "|| exit $(($? > 1))"
 """Ends a script with success if the test before it is false, and with a failure if it is broken."""
 
-_TEST = re.compile(r"\s*(?:\[\[?|(?:/usr/bin/)?test|expr|command -v) |\s*\(\(")
 _READS_DATE = re.compile(r"(?:\$\(|`) *(?:\w+=\S{1,200} )?(?:/usr)?(?:/bin/)?date\b")
-_NONBLOCKING_LOCK = re.compile(r"\bflock(?: -\S+){0,3} (?:-[a-mo-z]*n|--nb|--non)")
-_LOCK_SUCCEEDS = re.compile(r"(?:-E|--conflict-exit-code)[ =]?0")
 
 
 def adapt_shell_conditions(command: str, shell: str) -> tuple[str, tuple[str, ...]]:
@@ -27,14 +26,14 @@ def adapt_shell_conditions(command: str, shell: str) -> tuple[str, tuple[str, ..
             "it does nothing on a machine with systemd; monitor its timer instead (tocsin "
             "discover --all)"
         )
-    elif _TEST.match(script) and "&&" in script:
+    elif LEADING_TEST.match(script) and "&&" in script:
         # Crons disagree about two backslashes, and so about the quoting after them.
         is_parsable = shell.rpartition("/")[2] in SHELLS and "\\\\" not in script
         command, warning = _adapt_leading_tests(
             command, split_list(script) if is_parsable else None
         )
         warnings.append(warning)
-    if _NONBLOCKING_LOCK.search(script) and not _LOCK_SUCCEEDS.search(script):
+    if fails_if_locked(script):
         warnings.append(
             "it reports a failure when flock finds the lock taken; if that is normal, add -E 0"
         )
@@ -47,7 +46,7 @@ def _adapt_leading_tests(command: str, operators: list[tuple[int, str]] | None) 
         return command, f"it can report a failure when its test is false; {advice}"
     tests, end = [], 0
     for position, operator in operators:
-        if operator != "&&" or not _TEST.match(command, end):
+        if operator != "&&" or not LEADING_TEST.match(command, end):
             break
         tests.append(command[end:position])
         end = position + len(operator)

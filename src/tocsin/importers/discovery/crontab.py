@@ -18,7 +18,8 @@ from tocsin.importers.discovery.results import (
 )
 from tocsin.importers.discovery.rewrite import find_monitor_name, wrap_command
 from tocsin.importers.errors import InvalidFile, SkippedEntry, Untranslatable
-from tocsin.importers.names import is_common_program
+from tocsin.standalone.cron.commands import is_common_program
+from tocsin.standalone.cron.lines import JOB_LINE, USER_COLUMN, read_setting
 
 DEFAULT_PATH = "/usr/bin:/bin"
 """Cron's PATH unless the crontab sets one."""
@@ -39,12 +40,6 @@ _USER_NAME = re.compile(r"[A-Za-z_][\w.-]*", re.ASCII)
 _COMMON_USERS = frozenset(
     {"root", "www-data", "apache", "nobody", "postgres", "ubuntu", "ec2-user"}
 )
-_SETTING = re.compile(r"""\s*(?:"([^"]*)"|'([^']*)'|([^\s=#]+))[ \t]*=[ \t]*+(.*)""", re.ASCII)
-_JOB = re.compile(
-    r"""(?P<when>[ \t]*-?(?:@\w+|(?:[^\s@#][^\s]*[ \t]+){4}[^\s]+)[ \t]+)(?P<command>\S.*)""",
-    re.DOTALL | re.ASCII,
-)
-_USER = re.compile(r"(?P<user>[^\s]+)(?P<space>[ \t]+)(?P<command>\S.*)", re.DOTALL | re.ASCII)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -112,14 +107,11 @@ def scan_crontab(
     for index, line in enumerate(lines):
         if not line.strip() or line.lstrip().startswith("#"):
             continue
-        if setting := _SETTING.fullmatch(line):
-            *spellings, value = setting.groups()
+        if setting := read_setting(line):
             if (assignments := assignments + 1) > MAX_SETTINGS:
                 raise InvalidFile(f"a crontab may set at most {MAX_SETTINGS:,} variables")
             # A new mapping, because the lines above keep the previous one.
-            environment.settings = environment.settings | {
-                next(filter(None, spellings), ""): _strip_quotes(value.rstrip(" \t"))
-            }
+            environment.settings = environment.settings | setting
             continue
         location = f"line {index + 1}"
         try:
@@ -159,7 +151,7 @@ def _parse_entry(
         raise Untranslatable(f"it is longer than {MAX_LINE_LENGTH:,} characters")
     if control := CONTROL_CHARACTERS.search(line):
         raise Untranslatable(f"it contains a control character (U+{ord(control[0]):04X})")
-    job = _JOB.fullmatch(line)
+    job = JOB_LINE.fullmatch(line)
     if job is None:
         if "\u00a0" in line:
             raise Untranslatable("it contains a no-break space, which cron does not accept")
@@ -174,7 +166,7 @@ def _parse_entry(
         )
     before = when
     if table.has_user_column:
-        column = _USER.fullmatch(command)
+        column = USER_COLUMN.fullmatch(command)
         if column is None:
             raise Untranslatable("it has no command after the user")
         user, command = column["user"], column["command"]
@@ -207,15 +199,9 @@ def _parse_entry(
 
 
 def _match_entry(line: str) -> "re.Match[str] | None":
-    if line.lstrip().startswith("#") or _SETTING.fullmatch(line):
+    if line.lstrip().startswith("#") or read_setting(line):
         return None
-    return _JOB.fullmatch(line)
-
-
-def _strip_quotes(value: str) -> str:
-    if len(value) > 1 and value[0] == value[-1] and value[0] in "\"'":
-        return value[1:-1]
-    return value
+    return JOB_LINE.fullmatch(line)
 
 
 def make_crontab(text: str, path: str, *, user_column: bool | None) -> Crontab:

@@ -4,6 +4,8 @@ import re
 import shlex
 
 from tocsin.importers.errors import Untranslatable
+from tocsin.standalone.cron.commands import find_monitor_names
+from tocsin.standalone.cron.lines import split_cron_stdin
 
 MAX_COMMAND_LENGTH = 998
 """The longest command that every cron implementation accepts."""
@@ -25,17 +27,11 @@ _NOT_PROGRAMS = frozenset([*_KEYWORDS.split(), *_BUILTINS.split()])
 
 _PROGRAM = re.compile(r"(~/)?[\w./][\w./+@:-]*", re.ASCII)
 _PLAIN = re.compile(r"[\w./+@:=, -]+", re.ASCII)
-_WRAPPED = re.compile(r"\btocsin\s+exec\s(?:.{0,500}?\s)?--monitor[\s=]+([a-z0-9][a-z0-9._-]*)")
 
 
 def find_monitor_name(command: str) -> str | None:
     """Return the monitor's name if a command is already wrapped in ``tocsin exec``."""
     return next(iter(find_monitor_names(command)), None)
-
-
-def find_monitor_names(text: str) -> list[str]:
-    """Return the monitors named by ``tocsin exec`` commands in a text."""
-    return _WRAPPED.findall(text)
 
 
 def wrap_command(command: str, monitor: str, *, program: str, shell: str) -> str:
@@ -64,16 +60,6 @@ def wrap_command(command: str, monitor: str, *, program: str, shell: str) -> str
             "put the command into a script"
         )
     return replacement
-
-
-def split_cron_stdin(command: str) -> tuple[str, str]:
-    """Split a command before its first unescaped ``%``, where cron starts standard input.
-
-    Cron does this before the shell runs, so quotes do not protect a percent sign.
-    """
-    found = re.match(r"(?:[^%\\]|\\.|\\$)*", command, re.DOTALL)
-    end = found.end() if found else 0
-    return command[:end], command[end:]
 
 
 def is_simple_command(command: str) -> bool:

@@ -25,10 +25,10 @@ from tocsin.importers.fields import (
 from tocsin.importers.formats.google_targets import convert_pubsub_target, convert_token_config
 from tocsin.importers.formats.groc import convert_groc_schedule
 from tocsin.importers.formats.schedules import with_timezone
-from tocsin.importers.names import basename
 from tocsin.importers.references import naming_all_missing
 from tocsin.importers.results import ImportCollector, explain_monitor_fallback
 from tocsin.importers.targets import ANY_FAILURE
+from tocsin.standalone.cron.commands import basename
 
 FIELD_NAMES = {
     "schedule": "schedule",

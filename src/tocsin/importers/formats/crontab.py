@@ -2,12 +2,12 @@
 
 from tocsin.importers.discovery.crontab import DOUBLE_BACKSLASH, Crontab, scan_crontab
 from tocsin.importers.discovery.results import Machine, ScheduledCommand
-from tocsin.importers.discovery.rewrite import split_cron_stdin
 from tocsin.importers.entries import NAME_MARKER
 from tocsin.importers.errors import Untranslatable
 from tocsin.importers.names import make_name, name_from_command, name_from_url
 from tocsin.importers.results import ImportCollector, explain_monitor_fallback
 from tocsin.importers.shell.command import parse_script_call
+from tocsin.standalone.cron.lines import split_cron_stdin
 
 FIELD_NAMES = {"schedule": "its schedule", "target.url": "its URL", "target.headers": "a header"}
 

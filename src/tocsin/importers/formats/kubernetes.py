@@ -25,10 +25,10 @@ from tocsin.importers.formats.kubernetes_env import (
     get_namespace_and_name,
 )
 from tocsin.importers.formats.schedules import convert_go_cron
-from tocsin.importers.names import basename
 from tocsin.importers.results import ImportCollector, explain_monitor_fallback
 from tocsin.importers.shell.calls import HttpCall
 from tocsin.importers.shell.command import SHELLS, parse_argv_call
+from tocsin.standalone.cron.commands import basename
 
 FIELD_NAMES = {
     "schedule": "spec.schedule",

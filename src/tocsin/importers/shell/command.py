@@ -11,7 +11,6 @@ from typing import cast
 from typing_extensions import override
 
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.names import basename
 from tocsin.importers.references import COMPUTED, PLACEHOLDER, naming_all_missing, require_resolved
 from tocsin.importers.shell.calls import HttpCall
 from tocsin.importers.shell.conditions import evaluate_test, is_test
@@ -25,6 +24,7 @@ from tocsin.importers.shell.response import (
     unsupported_command_error,
 )
 from tocsin.importers.shell.wget import read_wget
+from tocsin.standalone.cron.commands import basename
 
 MAX_WRAPPERS = 20
 

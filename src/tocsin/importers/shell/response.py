@@ -9,13 +9,13 @@ from itertools import groupby
 from typing_extensions import override
 
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.names import basename
 from tocsin.importers.references import COMPUTED, format_placeholders
 from tocsin.importers.shell.calls import STATUS, HttpCall, check_output_files
 from tocsin.importers.shell.conditions import evaluate_test, is_test
 from tocsin.importers.shell.flow import Flow, ScriptExit, Statement, iter_commands
 from tocsin.importers.shell.parser import ASSIGNMENT, Command, WordExpander, parse_script
 from tocsin.importers.targets import NETWORK_ERRORS
+from tocsin.standalone.cron.commands import basename
 
 LOGGING = frozenset({":", "true", "echo", "printf", "date", "logger"})
 MAX_TESTED_LENGTH = 8_192

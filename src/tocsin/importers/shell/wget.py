@@ -5,10 +5,11 @@ from collections.abc import Sequence
 from typing import Any
 
 from tocsin.importers.errors import Untranslatable
-from tocsin.importers.names import basename, split_url
+from tocsin.importers.names import split_url
 from tocsin.importers.shell.calls import HttpCall, check_output_files, extract_single_url
 from tocsin.importers.shell.options import ParsedOptions, option_aliases
 from tocsin.importers.targets import ALWAYS_VERIFIED, MAX_TIMEOUT, NETWORK_ERRORS
+from tocsin.standalone.cron.commands import basename
 
 _VALUED = option_aliases("""
 O output-document

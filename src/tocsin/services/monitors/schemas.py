@@ -201,7 +201,12 @@ class ReportMonitorIn(MonitorIn, total=False):
 class ReportIn(TypedDict, total=False):
     """A report from a monitored program."""
 
-    status: Required[Literal["started", "succeeded", "failed", "heartbeat", "log"]]
+    status: Required[
+        Annotated[
+            Literal["started", "succeeded", "failed", "heartbeat", "log", "ended", "skipped"],
+            Field(description="`ended` and `skipped` end a run without a result."),
+        ]
+    ]
     run: Annotated[
         str | None,
         Field(max_length=100, description="Ties a start to its heartbeats and its end."),

@@ -8,7 +8,6 @@ import os
 import textwrap
 import time
 from collections.abc import Sequence
-from contextlib import suppress
 from pathlib import Path
 
 from tocsin.standalone.adopt.cron_session import find_uncopied_settings
@@ -23,6 +22,7 @@ from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.environment import load_variables
 from tocsin.standalone.runner.failure import Failed, run_command
 from tocsin.standalone.runner.files import ConfigFiles
+from tocsin.standalone.runner.installer import ask, printable
 from tocsin.standalone.runner.journal import ConnectionSettings
 from tocsin.standalone.runner.parser import create_parser
 from tocsin.standalone.runner.server import Unavailable
@@ -33,7 +33,7 @@ from tocsin.standalone.runner.templates import CONFIG, KEY, UNIT, unit_allows_ht
 def main(args: Sequence[str]) -> int:
     """Move this host's crontabs, and return the exit status."""
     options = _build_parser().parse_intermixed_args(args)
-    return run_command("adopt", lambda: _undo(options) if options.undo else _adopt(options))
+    return run_command("runner adopt", lambda: _undo(options) if options.undo else _adopt(options))
 
 
 def _build_parser() -> argparse.ArgumentParser:
@@ -158,10 +158,7 @@ def _approve(
     if not changed:
         print("There is nothing to move.")
         return []
-    reply = ""
-    with suppress(EOFError):
-        reply = input(f"{question} [y/N] ") if question else "yes"
-    if reply.strip().lower() not in {"y", "yes"}:
+    if question and not ask(question):
         raise Failed("nothing was moved; reply y, or pass --yes")
     print(f"Saved a backup in {back_up(changed, files)}", flush=True)
     return changed
@@ -170,7 +167,7 @@ def _approve(
 def _print_plans(plans: Sequence[CrontabPlan], *, moves: str, stays: str, runner: str = "") -> None:
     for plan in plans:
         if plan.obstacle or plan.lines:
-            print(f"\n{_printable(str(plan.crontab))}")
+            print(f"\n{printable(str(plan.crontab))}")
         if plan.obstacle:
             _print_outcome(f"{stays}: {plan.obstacle}")
         for line in plan.lines:
@@ -190,18 +187,13 @@ def _print_failures(lines: Sequence[Line], outcome: str) -> list[Line]:
 
 
 def _print_line(line: Line, outcome: str) -> None:
-    print(f"{line.number or '':4}  {_printable(line.text)}")
+    print(f"{line.number or '':4}  {printable(line.text)}")
     _print_outcome(outcome)
 
 
 def _print_outcome(text: str) -> None:
-    lines = textwrap.wrap(_printable(text), 70, break_long_words=False, break_on_hyphens=False)
+    lines = textwrap.wrap(printable(text), 70, break_long_words=False, break_on_hyphens=False)
     print("      -> " + "\n         ".join(lines))
-
-
-def _printable(text: str) -> str:
-    """Keep another user's crontab from controlling root's terminal."""
-    return "".join(char if char.isprintable() else "?" for char in " ".join(text.split()))
 
 
 def _count(lines: Sequence[Line]) -> str:

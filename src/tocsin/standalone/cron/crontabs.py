@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import cache
 from pathlib import Path
 from typing import NamedTuple
 
@@ -32,13 +33,18 @@ class HostCrontab(NamedTuple):
         """Whose crontab it is; empty if each line names a user."""
         return "" if self.name.startswith("/") else self.name
 
+    @property
+    def path(self) -> Path:
+        """Its file."""
+        return _find_spool() / self.name
+
     def __str__(self) -> str:
         return f"crontab of {self.user}" if self.user else self.name
 
     def read(self) -> str:
         """Return the current text, in which ``write`` preserves every byte."""
         # Debian's "crontab -l" escapes control characters.
-        text = os.fsdecode((_find_spool() / self.name).read_bytes())
+        text = os.fsdecode(self.path.read_bytes())
         return _SPOOL_HEADER.sub("", text) if self.user else text
 
     def write(self, text: str) -> None:
@@ -89,10 +95,27 @@ def is_cronie() -> bool:
 
 def is_cron_running() -> bool:
     """Return whether this host has a cron process."""
-    for path in Path("/proc").glob("[0-9]*/comm"):
-        with suppress(OSError):
-            if path.read_bytes() in {b"cron\n", b"crond\n"}:
-                return True
+    return find_cron_command() is not None
+
+
+def find_cron_command() -> str | None:
+    """Return the command line of this host's cron, which is neither a job's nor a container's."""
+    for pid in filter(str.isdecimal, os.listdir("/proc")):  # noqa: PTH208  # several times faster
+        with suppress(OSError), open(f"/proc/{pid}/comm", "rb", buffering=0) as name:  # noqa: PTH123
+            if name.read() in {b"cron\n", b"crond\n"}:
+                command = os.fsdecode(Path("/proc", pid, "cmdline").read_bytes())
+                is_nested = re.search(r"NSpid:\t\d+\t", Path("/proc", pid, "status").read_text())
+                if command and "CRON" not in command and not is_nested:
+                    return command.replace("\0", " ")
+    return None
+
+
+@cache
+def is_packaged(path: Path) -> bool:
+    """Return whether a file belongs to an installed package."""
+    for query in (("dpkg-query", "--search"), ("rpm", "--query", "--file")):
+        with suppress(Failed, OSError):
+            return bool(run_program(*query, str(path)))
     return False
 
 

@@ -1,4 +1,4 @@
-"""How the commands that change a host, ``setup`` and ``adopt``, fail."""
+"""How the commands that change a host fail."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def run_command(name: str, work: Callable[[], None], *, needs_root: bool = True)
         work()
     except (ConfigError, Failed, Unavailable, OSError, KeyboardInterrupt) as error:
         sys.stdout.flush()
-        print(f"tocsin runner {name}: {str(error) or 'interrupted'}", file=sys.stderr)
+        print(f"tocsin {name}: {str(error) or 'interrupted'}", file=sys.stderr)
         return 2 if isinstance(error, ConfigError) else 1
     return 0
 

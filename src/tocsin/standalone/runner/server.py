@@ -95,7 +95,7 @@ class RunnerClient:
             )
         except (OSError, ValueError) as error:
             raise self._fail_over(f"cannot reach {address}: {describe_error(error)}") from error
-        document = _parse_object(response)
+        document = parse_object(response)
         if document is None or (status != 200 and "code" not in document):
             raise self._fail_over(
                 f"{address} does not look like a Tocsin server: it returned {status}"
@@ -138,7 +138,8 @@ class RunnerClient:
         return Unavailable(reason)
 
 
-def _parse_object(response: bytes) -> dict[str, Any] | None:
+def parse_object(response: bytes) -> dict[str, Any] | None:
+    """Return a response's JSON object, if it is one."""
     try:
         document = json.loads(response)
     except ValueError:

@@ -1,4 +1,4 @@
-"""The runner's systemd service: starting it, and observing that the server accepts its polls."""
+"""A systemd service of ours: starting it, and observing that the server accepts its polls."""
 
 from __future__ import annotations
 
@@ -9,7 +9,6 @@ from contextlib import suppress
 from pathlib import Path
 
 from tocsin.standalone.runner.failure import Failed, run_program
-from tocsin.standalone.runner.templates import STATE_DIRECTORY, UNIT_NAME
 
 CONNECT_TIMEOUT = 90
 """Seconds. The server refuses a host with a new state directory for up to a minute."""
@@ -41,41 +40,41 @@ def is_host_stopping() -> bool:
     return False
 
 
-def restart_service() -> None:
+def restart_service(unit: str) -> None:
     """Enable the service and start it anew, which affects no running command."""
     run_program("systemctl", "daemon-reload")
-    run_program("systemctl", "enable", "--quiet", UNIT_NAME)
-    run_program("systemctl", "restart", UNIT_NAME)
+    run_program("systemctl", "enable", "--quiet", unit)
+    run_program("systemctl", "restart", unit)
 
 
-def start_and_observe_service() -> None:
+def start_and_observe_service(unit: str, state_directory: str) -> None:
     """Restart the service and wait for a poll; raise ``Failed`` with its last lines of output."""
     started_at = time.time()
     try:
-        restart_service()
-        _wait_for_poll()
+        restart_service(unit)
+        _wait_for_poll(unit, state_directory)
     except Failed as error:
         options = ("--output=cat", "--quiet", f"--since=@{started_at:.6f}")
         lines = []
         with suppress(Failed, OSError):
             run_program("journalctl", "--sync")
-            lines = run_program("journalctl", f"--unit={UNIT_NAME}", *options).splitlines()[-15:]
+            lines = run_program("journalctl", f"--unit={unit}", *options).splitlines()[-15:]
         raise Failed("\n  ".join([f"{error}. Its last lines:", *(lines or ["(none)"])])) from None
 
 
-def _wait_for_poll() -> None:
-    invocation, deadline = _running_invocation(), time.monotonic() + CONNECT_TIMEOUT
+def _wait_for_poll(unit: str, state_directory: str) -> None:
+    invocation, deadline = _running_invocation(unit), time.monotonic() + CONNECT_TIMEOUT
     while time.monotonic() < deadline:
         time.sleep(0.25)
-        if not invocation or _running_invocation() != invocation:
-            raise Failed(f"{UNIT_NAME} exited after it started")
+        if not invocation or _running_invocation(unit) != invocation:
+            raise Failed(f"{unit} exited after it started")
         with suppress(OSError):
-            if Path(STATE_DIRECTORY, _CONNECTED).read_text() == invocation:
+            if Path(state_directory, _CONNECTED).read_text() == invocation:
                 return
-    raise Failed(f"{UNIT_NAME} has not polled the server within {CONNECT_TIMEOUT} s")
+    raise Failed(f"{unit} has not polled the server within {CONNECT_TIMEOUT} s")
 
 
-def _running_invocation() -> str:
-    shown = run_program("systemctl", "show", "--property=SubState,InvocationID", UNIT_NAME)
+def _running_invocation(unit: str) -> str:
+    shown = run_program("systemctl", "show", "--property=SubState,InvocationID", unit)
     values = dict(line.split("=", 1) for line in shown.splitlines())
     return values.get("InvocationID", "") if values["SubState"] == "running" else ""

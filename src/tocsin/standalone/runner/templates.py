@@ -60,7 +60,12 @@ WantedBy=multi-user.target
 def format_unit(program: Sequence[str], *, allow_http: bool) -> str:
     """Return the systemd unit that starts the runner with a program."""
     words = [*program, "runner", "--key-file", KEY, *["--allow-http"] * allow_http]
-    return _UNIT.format(command=" ".join(map(_quote, words)), environment=ENVIRONMENT)
+    return _UNIT.format(command=format_command(words), environment=ENVIRONMENT)
+
+
+def format_command(words: Sequence[str]) -> str:
+    """Return a value for ``ExecStart``."""
+    return " ".join(map(_quote, words))
 
 
 def unit_allows_http(unit: Path) -> bool:

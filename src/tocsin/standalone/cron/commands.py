@@ -1,0 +1,174 @@
+"""What the shell text of a crontab line does: its main program, and its guard."""
+
+from __future__ import annotations
+
+import re
+import shlex
+from itertools import islice
+
+_SEPARATORS = frozenset({"&&", "||", ";", "|", "&", "(", ")", "{", "}", ";;", "|&"})
+
+_SETUP_COMMAND_NAMES = """
+. : [ [[ } cd command declare done echo esac eval exit export false fi let local mkdir printf read
+set sleep source test touch true ulimit umask unset wait
+"""
+
+_SETUP_COMMANDS = frozenset(_SETUP_COMMAND_NAMES.split())
+"""Shell commands that only prepare for a line's main command, and so give no job its name."""
+
+_WRAPPERS = {
+    # For each: the options that take a value, and the number of operands before the command.
+    **dict.fromkeys(
+        ("!", "{", "do", "elif", "else", "exec", "if", "then", "until", "while"), ("", 0)
+    ),
+    "caffeinate": ("", 0),
+    "chronic": ("", 0),
+    "chrt": ("", 1),
+    "chroot": ("", 1),
+    "cronic": ("", 0),
+    "doas": ("uC", 0),
+    "env": ("uCS", 0),
+    "flock": ("wEc", 1),
+    "ionice": ("cnp", 0),
+    "nice": ("n", 0),
+    "nohup": ("", 0),
+    "runuser": ("ugG", 0),
+    "setsid": ("", 0),
+    "stdbuf": ("ioe", 0),
+    "su": ("cs", 1),
+    "sudo": ("ugpCTrt", 0),
+    "taskset": ("", 1),
+    "time": ("fo", 0),
+    "timeout": ("ks", 1),
+    "xvfb-run": ("ensf", 0),
+}
+
+INTERPRETERS = re.compile(
+    r"(ba|da|k|z)?sh|python[\d.]*|perl|php[\d.]*|ruby|node|java|Rscript|run-parts"
+)
+
+_CONTAINERS = re.compile(r"(docker|podman|nerdctl)(-compose)?")
+
+SCRIPT_EXTENSION = re.compile(r"\.(sh|bash|py|pl|php|rb|js|mjs|ts|jar|R|exe|phar)$")
+
+_MAX_WORDS = 200
+"""How many words of a command are examined to derive a job name."""
+
+LEADING_TEST = re.compile(r"\s*(?:\[\[?|(?:/usr/bin/)?test|expr|command -v) |\s*\(\(")
+
+_NONBLOCKING_LOCK = re.compile(r"\bflock(?: -\S+){0,3} (?:-[a-mo-z]*n|--nb|--non)")
+
+_LOCK_SUCCEEDS = re.compile(r"(?:-E|--conflict-exit-code)[ =]?0")
+_WRAPPED = re.compile(r"\btocsin\s+exec\s(?:.{0,500}?\s)?--monitor[\s=]+([a-z0-9][a-z0-9._-]*)")
+
+
+def find_main_statement(command: str) -> list[str]:
+    """Return the words of the first statement that does work, without wrappers such as ``sudo``."""
+    statements = [list(_strip_wrapper_commands(words)) for words in _split_statements(command)]
+    main = [words for words in statements if words and not _is_setup_command(words)]
+    return next(iter(main or statements), [])
+
+
+def find_program(command: str) -> str:
+    """Return the name of the main program or script, and never an argument or a variable."""
+    plain = re.sub(r"\$\([^()]{0,200}\)|`[^`]*`", "_", command)
+    program, *rest = find_main_statement(plain) or [""]
+    if INTERPRETERS.fullmatch(basename(program)):
+        for index, word in enumerate(rest):
+            if program.endswith("sh") and re.fullmatch("-[a-z]*c", word):
+                return find_program("".join(rest[index + 1 : index + 2]))
+            if not word.startswith("-"):  # After an option, it may be its value.
+                program = word if not index or SCRIPT_EXTENSION.search(word) else program
+                break
+    is_name = re.fullmatch(r"([^\s=:]*/)?[A-Za-z0-9][\w.+-]*", program)
+    return SCRIPT_EXTENSION.sub("", basename(program)) if is_name else "command"
+
+
+def find_guard(command: str) -> str:
+    """Return what makes a healthy command exit with 1: a "lock", a "test" or a "search"."""
+    if fails_if_locked(command):
+        return "lock"
+    if "&&" in command and (LEADING_TEST.match(command) or re.match(r"\S*(grep|pidof) ", command)):
+        return "test"
+    last = _strip_wrapper_commands(_split_statements(command)[-1]) if "grep" in command else []
+    return "search" if last and last[0].endswith("grep") else ""
+
+
+def fails_if_locked(command: str) -> bool:
+    """Whether a command exits with 1 if ``flock`` finds its lock taken."""
+    return bool(_NONBLOCKING_LOCK.search(command)) and not _LOCK_SUCCEEDS.search(command)
+
+
+def runs_in_background(command: str, shell: str) -> bool:
+    """Whether a command may leave its work running. Debian's ``sh`` does so after ``&>`` too."""
+    unquoted = re.sub(r"""'[^']*'|"[^"]*"|\\.""", "", command)
+    if basename(shell) in {"bash", "zsh"}:
+        unquoted = unquoted.replace("&>", ">")
+    return bool(re.search(r"(?<![&<>|])&(?!&)", unquoted))
+
+
+def find_monitor_names(text: str) -> list[str]:
+    """Return the monitors named by ``tocsin exec`` commands in a text."""
+    return _WRAPPED.findall(text)
+
+
+def is_common_program(word: str) -> bool:
+    """Return whether a word names a shell keyword or a program that crontabs often run."""
+    name = basename(word)
+    return name in {*_WRAPPERS, *_SETUP_COMMANDS, "curl", "wget", "find", "for"} or bool(
+        INTERPRETERS.fullmatch(name) or _CONTAINERS.fullmatch(name)
+    )
+
+
+def basename(path: str) -> str:
+    """Return the last component of a path."""
+    return path.rstrip("/").rpartition("/")[2]
+
+
+def _is_setup_command(words: list[str]) -> bool:
+    # Debian's cron files wait with: perl -e 'sleep int(rand(43200))'
+    inline = words[1:2] in (["-e"], ["-c"]) and not basename(words[0]).endswith("sh")
+    return words[0] in _SETUP_COMMANDS or (inline and "sleep" in "".join(words[2:3]))
+
+
+def _split_statements(command: str) -> list[list[str]]:
+    """Split a command line into the words of each statement, tolerating syntax errors."""
+    lexer = shlex.shlex(command, posix=True, punctuation_chars=True)
+    lexer.commenters = ""
+    lexer.whitespace_split = True
+    statements: list[list[str]] = [[]]
+    try:
+        for word in islice(lexer, _MAX_WORDS):
+            if word in _SEPARATORS:
+                statements.append([])
+            else:
+                statements[-1].append(word)
+    except ValueError:  # a quote is not closed
+        pass
+    return statements
+
+
+def _strip_wrapper_commands(words: list[str]) -> list[str]:
+    """Strip leading assignments and wrapper programs such as ``sudo``."""
+    while words:
+        if re.match(r"\w+=", words[0]):
+            words = words[1:]
+            continue
+        base = basename(words[0])
+        takes_value, between = _WRAPPERS.get(base, ("", -1))
+        if _CONTAINERS.fullmatch(base) and (verb := _index_of_any(words, "exec", "run")):
+            takes_value, between, words = "uewvpf", 1, words[verb:]
+        if between < 0:
+            break
+        words = words[1:]
+        while words and words[0].startswith("-"):
+            has_value = len(words[0]) == 2 and words[0][1] in takes_value
+            words = words[1 + has_value :]
+        words = words[between:]
+        if words[:1] == ["-c"]:
+            return _strip_wrapper_commands(_split_statements(" ".join(words[1:2]))[0])
+    return words
+
+
+def _index_of_any(words: list[str], *candidates: str) -> int:
+    return next((at for at, word in enumerate(words) if word in candidates), 0)

@@ -1,0 +1,142 @@
+"""The entries of a host's crontabs."""
+
+from __future__ import annotations
+
+import os
+import re
+from collections.abc import Iterator, Sequence
+from contextlib import suppress
+from itertools import count
+from pathlib import Path
+from typing import Any
+
+from tocsin.standalone.cron.commands import find_guard, find_monitor_names, find_program
+from tocsin.standalone.cron.crontabs import HostCrontab, find_crontabs, is_cronie, is_packaged
+from tocsin.standalone.cron.lines import CronLine, read_lines
+from tocsin.standalone.cron.refusals import find_refusal, is_run_by_name
+from tocsin.standalone.timezone import system_timezone
+from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
+from tocsin.standalone.watch.settings import Settings, matches
+
+_DIRECTORIES = ("cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly")
+_RUN_PARTS = re.compile(rf"\brun-parts .*/etc/({'|'.join(_DIRECTORIES)})\b")
+_BACKUP = re.compile(r"~$|\.(dpkg-|ucf-|rpm|bak|old|orig|save|disabled|off)[^.]*$")
+
+
+class CronEntries:
+    """Lists the lines of all crontabs."""
+
+    def __init__(self, settings: Settings, keys: dict[str, list[str]]) -> None:
+        self._settings = settings
+        self._keys = keys
+        self._is_cronie = is_cronie()
+        self._inputs: object = None
+        self._entries: list[Entry] = []
+        self.problems: list[str] = []
+        """The crontabs that cron refuses."""
+
+    def read(self) -> list[Entry]:
+        """Return the present entries, which are the same list while nothing has changed."""
+        texts, self.problems = {}, []
+        for crontab in find_crontabs(()):
+            if matches(self._settings.exclude, crontab.name) or _BACKUP.search(crontab.path.name):
+                continue
+            with suppress(FileNotFoundError):
+                text = crontab.read()
+                is_run = self._is_cronie or crontab.user or is_run_by_name(crontab.path.name)
+                reason = "cron ignores a file with this name"
+                if is_run:
+                    texts[crontab] = text
+                    reason = "" if self._is_cronie else find_refusal(crontab, text)
+                if reason and any(read_lines(text, crontab.user)):
+                    self.problems.append(f"{crontab}: {reason}")
+        scripts = {name: _list_local_scripts(name) for name in _DIRECTORIES}
+        has_anacron = os.access("/usr/sbin/anacron", os.X_OK)
+        if (inputs := (texts, scripts, has_anacron, system_timezone())) != self._inputs:
+            lines = [
+                (crontab, line)
+                for crontab, text in texts.items()
+                for line in read_lines(text, crontab.user)
+            ]
+            self._entries = [
+                *self._convert([pair for pair in lines if not _RUN_PARTS.search(pair[1].command)]),
+                *_list_directories(scripts, [line for _, line in lines], has_anacron=has_anacron),
+            ]
+            self._inputs = inputs
+        return self._entries
+
+    def _convert(self, lines: Sequence[tuple[HostCrontab, CronLine]]) -> Iterator[Entry]:
+        keys, zone = assign_keys([line for _, line in lines], self._keys), system_timezone()
+        for key, (crontab, line) in zip(keys, lines):
+            fields: dict[str, Any] = {"max_duration": MIN_RUN_LIMIT}
+            own = line.settings if self._is_cronie else {}
+            if line.when == "@reboot":  # It may start a program that never ends.
+                fields = {"longest_run": "36500d"}
+            else:
+                fields["schedule"] = {"cron": line.when, "timezone": own.get("CRON_TZ") or zone}
+                if own.get("RANDOM_DELAY", "").isdecimal():
+                    fields["max_wait"] = f"{own['RANDOM_DELAY']}m"
+                if find_guard(line.command) == "lock":
+                    fields["max_duration"] = "24h"
+            fields["description"] = f"{crontab}, line {line.number}"
+            excluded = self._find_exclusion(key, crontab, line)
+            shell = os.path.realpath(line.settings.get("SHELL", "/bin/sh").replace("\0", ""))
+            yield Entry(key, str(crontab), fields, excluded, line.user, line.command, shell)
+
+    def _find_exclusion(self, key: str, crontab: HostCrontab, line: CronLine) -> str:
+        if find_monitor_names(line.command):
+            return "it reports through tocsin exec"
+        if "/run/systemd/system" in line.command:
+            return "it does nothing under systemd"
+        if line.when.startswith("-"):
+            return "cron does not log a line that begins with -"
+        is_local = crontab.user or crontab.name == "/etc/crontab" or not is_packaged(crontab.path)
+        is_wanted = is_local or matches(self._settings.include, key, crontab.name)
+        return "" if is_wanted else "it belongs to a package"
+
+
+def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[str]:
+    """Name each line after its user and program. ``known`` has the line that each key had last.
+
+    A deployment may change a line's command, schedule or position, and must not change its key.
+    """
+    wanted = [[_find_stem(line), line.command, line.when] for line in lines]
+    keys, free = [""] * len(lines), dict(known)
+    for compared in ((0, 1, 2), (0, 1), (0, 2), (0,)):
+        candidates: dict[object, list[str]] = {}
+        for key, old in free.items():
+            candidates.setdefault(tuple(old[part] for part in compared), []).append(key)
+        for index, new in enumerate(wanted):
+            if not keys[index] and (same := candidates.get(tuple(new[part] for part in compared))):
+                keys[index] = same.pop(0)
+                del free[keys[index]]
+    for index, new in enumerate(wanted):
+        names = (new[0] + f"-{number}" * (number > 1) for number in count(1))
+        keys[index] = keys[index] or next(name for name in names if name not in known)
+        known[keys[index]] = new
+    return keys
+
+
+def _find_stem(line: CronLine) -> str:
+    words = (line.user, find_program(line.command))
+    return ".".join(re.sub(r"[^a-z0-9_]+", "-", word.lower())[:28].strip("-_") for word in words)
+
+
+def _list_local_scripts(directory: str) -> list[str]:
+    paths = sorted(Path("/etc", directory).glob("[!.]*"))
+    return [path.name for path in paths if os.access(path, os.X_OK) and not is_packaged(path)]
+
+
+def _list_directories(
+    scripts: dict[str, list[str]], lines: Sequence[CronLine], *, has_anacron: bool
+) -> Iterator[Entry]:
+    commands = {
+        found[1]: line.command
+        for line in lines
+        if (found := _RUN_PARTS.search(line.command))
+        and not (has_anacron and "anacron" in line.command)
+    }
+    for name, own in scripts.items():
+        if own:
+            fields = {"description": f"All scripts in /etc/{name}, such as {', '.join(own[:5])}"}
+            yield Entry(name, f"/etc/{name}", fields, "", "root", commands.get(name, name))

@@ -1,0 +1,196 @@
+"""The watcher's loop: read the entries, report the journal's runs, and send the inventory."""
+
+from __future__ import annotations
+
+import json
+import re
+import signal
+import time
+from collections.abc import Iterable
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from tocsin.files import write_private_file
+from tocsin.standalone.runner.failure import Failed, run_program
+from tocsin.standalone.runner.log import log
+from tocsin.standalone.runner.server import Refused, Unavailable
+from tocsin.standalone.runner.service import record_connection
+from tocsin.standalone.units import RUN_PROPERTIES, find_failure, show_units
+from tocsin.standalone.watch.cron_entries import CronEntries
+from tocsin.standalone.watch.cron_logging import RESULTS, STARTS, find_log_level
+from tocsin.standalone.watch.cron_runs import LOST, CronRuns
+from tocsin.standalone.watch.entries import Entry, Report
+from tocsin.standalone.watch.journal import Message, logged_at, read_messages
+from tocsin.standalone.watch.server import SourceClient, format_time
+from tocsin.standalone.watch.settings import STATE, Settings, load_state, matches
+from tocsin.standalone.watch.timers import read_timers
+from tocsin.standalone.watch.unit_runs import UnitRuns
+
+INTERVAL = 15
+TIMERS_INTERVAL = 600
+"""Seconds. Timers are also read after systemd has logged a change."""
+
+TROUBLE_LASTS = 900
+"""Seconds for which a single fault is sent with the inventory."""
+
+
+class Watcher:
+    """Watches this host until it is stopped."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings, self._client = settings, SourceClient(settings)
+        self._state = state = {"cursor": "", "at": time.time(), "level": STARTS, **load_state()}
+        self._crontabs = CronEntries(settings, state.setdefault("keys", {}))
+        self._cron = CronRuns(state.setdefault("cron", {}), strict_guards=settings.strict_guards)
+        self._units = UnitRuns(state.setdefault("units", {}))
+        self._lines: list[Entry] = []
+        self._timers: list[Entry] = []
+        self._last_runs: dict[str, dict[str, Any]] = {}
+        self._timers_due = self._trouble_until = 0.0
+        self._trouble = self._logged = self._saved = ""
+        self._has_gap = False
+
+    def run(self) -> None:
+        """Take a step at each interval."""
+        signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        while True:
+            began = time.monotonic()
+            try:
+                self._step()
+                record_connection(STATE.parent)
+            except (Unavailable, Refused) as error:
+                self._log(str(error))
+            except (Failed, OSError) as error:  # The source's silence holds its deadlines.
+                self._log(str(error))
+                with suppress(Unavailable, Refused):
+                    self._client.put(error=str(error))
+            time.sleep(max(1, began + INTERVAL - time.monotonic()))
+
+    def _step(self) -> None:
+        problems = self._read_crontabs()
+        self._read_timers()
+        read_at, vanished = time.time(), self._find_vanished_runs()
+        self._read_journal()
+        self._read_timers()
+        for run_id in vanished:
+            self._send(self._cron.abandon(run_id, read_at, "its end is not in the journal"))
+        services = show_units(self._units.list_unsettled(), RUN_PROPERTIES)
+        self._send(self._units.settle(services, read_at))
+        entries = [*self._lines, *self._timers]
+        if self._has_gap:
+            scheduled = (entry for entry in entries if "schedule" in entry.fields)
+            self._send(Report(entry.key, "ended", "", read_at, LOST) for entry in scheduled)
+            self._has_gap = False
+        self._save()
+        problems += [self._trouble] * (time.monotonic() < self._trouble_until)
+        inventory = [
+            {"key": entry.key, **entry.fields, **self._last_runs.get(entry.key, {})}
+            for entry in entries
+        ]
+        self._client.send_inventory(inventory, "; ".join(problems)[:2_000])
+        self._last_runs.clear()
+        self._log("; ".join(problems))
+
+    def _is_watched(self, entry: Entry) -> bool:
+        return not (entry.excluded or matches(self._settings.exclude, entry.key))
+
+    def _read_crontabs(self) -> list[str]:
+        """Update the lines, and return the problems of cron."""
+        if (lines := list(filter(self._is_watched, self._crontabs.read()))) != self._lines:
+            self._lines = lines
+            self._cron.set_entries(lines)
+        if (level := find_log_level()) is not None:
+            self._state["level"] = level
+        self._cron.logs_results = self._state["level"] == RESULTS
+        if not lines or (level or 0) & STARTS:
+            return [*self._crontabs.problems]
+        cause = "cron is not running" if level is None else f"cron logs no starts with -L {level}"
+        return [cause, *self._crontabs.problems]
+
+    def _read_timers(self) -> None:
+        if time.monotonic() < self._timers_due:
+            return
+        timers = [pair for pair in read_timers(self._settings) if self._is_watched(pair[0])]
+        known = {entry.key for entry in self._timers}
+        for entry, service in timers:
+            is_broken = service["ActiveState"] == "failed" and "schedule" in entry.fields
+            if is_broken and entry.key not in known:
+                failure = {"at": format_time(time.time()), "error": find_failure(service)}
+                self._last_runs[entry.key] = {"last_run": {"status": "failed", **failure}}
+        self._timers = [entry for entry, _ in timers]
+        self._timers_due = time.monotonic() + TIMERS_INTERVAL
+        self._units.set_entries(timers)
+
+    def _find_vanished_runs(self) -> list[str]:
+        """Return the runs whose process was gone at the last step too, so its messages are in."""
+        boot, vanished = Path("/proc/sys/kernel/random/boot_id").read_text(), []
+        for run_id, run in self._cron.running.items():
+            if run.get("gone") or run["boot"] != boot.strip().replace("-", ""):
+                vanished.append(run_id)
+            run["gone"] = not Path("/proc", run["pid"]).exists()
+        return vanished
+
+    def _read_journal(self) -> None:
+        state = self._state
+        messages = read_messages(state["cursor"], state["at"])
+        if state["cursor"] and next(messages, {}).get("__CURSOR") != state["cursor"]:
+            self._note_gap()
+            state["cursor"], messages = "", read_messages("", state["at"])
+        for message in messages:
+            self._read_message(message)
+            state["cursor"], state["at"] = message["__CURSOR"], logged_at(message)
+
+    def _read_message(self, message: Message) -> None:
+        text = message.get("MESSAGE", "")
+        if message.get("_TRANSPORT") == "driver":
+            if re.search(r"(crond?\.service|init\.scope)$", text):
+                self._note_gap()
+        elif message.get("_PID") == "1":
+            if message.get("UNIT", "").endswith(".timer") or text.startswith("Reloading"):
+                self._timers_due = 0.0
+            self._send(self._units.read(message))
+        elif "_UID" in message and "_PID" in message:
+            self._send(self._cron.read(message))
+
+    def _note_gap(self) -> None:
+        self._has_gap = True
+        self._cron.note_gap()
+
+    def _send(self, reports: Iterable[Report]) -> None:
+        """Send reports, for as long as that takes. The journal keeps what happens meanwhile."""
+        for report in map(self._add_output, reports):
+            while True:
+                try:
+                    self._client.send_report(report)
+                except Unavailable as error:
+                    self._log(str(error))
+                    time.sleep(INTERVAL / 3)
+                    continue
+                except Refused as error:
+                    self._note_trouble(f"a report of {report.key} was refused: {error}")
+                break
+
+    def _add_output(self, report: Report) -> Report:
+        if self._settings.output and report.status == "failed" and report.key.endswith(".timer"):
+            with suppress(Failed, OSError):
+                match = f"_SYSTEMD_INVOCATION_ID={report.run}"
+                lines = run_program("journalctl", "--quiet", "--output=cat", "--lines=50", match)
+                return report._replace(message=lines[-10_000:])
+        return report
+
+    def _save(self) -> None:
+        if (text := json.dumps(self._state)) != self._saved:
+            try:
+                write_private_file(STATE, text.encode())
+                self._saved = text
+            except OSError as error:
+                self._note_trouble(f"{STATE} cannot be written: {error.strerror}")
+
+    def _note_trouble(self, message: str) -> None:
+        self._trouble, self._trouble_until = message, time.monotonic() + TROUBLE_LASTS
+
+    def _log(self, problem: str) -> None:
+        if problem != self._logged:
+            log("watch.problem" if problem else "watch.recovered", reason=problem or None)
+        self._logged = problem

@@ -1,0 +1,1 @@
+"""The host watcher, without a host."""

@@ -1,0 +1,80 @@
+"""What the watcher makes of crontab lines and of cron's messages. tests/hosts has a real cron."""
+
+import pytest
+
+from tocsin.standalone.cron.commands import find_program
+from tocsin.standalone.cron.lines import read_lines
+from tocsin.standalone.watch.cron_entries import assign_keys
+from tocsin.standalone.watch.cron_runs import CronRuns
+from tocsin.standalone.watch.entries import Entry
+
+START, END = "(root) CMD ([8] {})", "(root) END ([8] {})"
+EXIT_1 = "(CRON) error (grandchild #8 failed with exit status 1)"
+LOCKED = "flock -n /run/lock work"
+
+
+@pytest.mark.parametrize(
+    ("command", "name"),
+    [
+        ("PGPASSWORD=hunter2 pg_dump hunter2", "pg_dump"),
+        ("curl https://example.com/hunter2", "curl"),
+        ("/bin/bash -l -c 'cd /srv/releases/7 && bin/rails hunter2'", "rails"),
+        (r"[ $(date +\%d) -le 7 ] && /usr/share/mdadm/checkarray --all", "checkarray"),
+        ("nice -n 5 python3 -u /opt/report.py hunter2", "report"),
+        ("php -r hunter2", "php"),
+        ("echo hunter2 | gpg", "gpg"),
+        ("docker run --env A=1 --env B=hunter2 image", "command"),
+        ("'hunter2", "command"),
+    ],
+)
+def test_only_the_name_of_a_program_or_script_is_sent(command, name):
+    assert find_program(command) == name
+
+
+def test_a_line_keeps_its_key_through_edits():
+    known = {}
+
+    def keys(*lines):
+        return assign_keys(list(read_lines("\n".join(lines), "app")), known)
+
+    first, second = keys("@daily v1/rake a", "@hourly v1/rake b")
+    assert keys("@hourly v2/rake b", "@daily v2/rake a") == [second, first]
+    assert keys("@daily v2/rake b") == [second]
+    assert keys("@weekly rake c", "@daily v2/rake a", "@daily v2/rake b")[1:] == [first, second]
+
+
+@pytest.mark.parametrize(
+    ("command", "events", "status"),
+    [
+        ("work", [START, END], "succeeded"),
+        ("work", [START, EXIT_1, END], "failed"),
+        ("work", [START, "gap", END], "ended"),
+        ("work", [START, "gap", EXIT_1, END], "failed"),
+        ("work", [START, "(CRON) error (grandchild #9 terminated by signal 13)", END], "succeeded"),
+        ("work", [START, "(CRON) error (grandchild #8 terminated by signal 9)", END], "failed"),
+        ("work", ["(root) CMD ({})", "(root) CMDEND ({})"], "ended"),
+        ("work", ["user", START, END], None),
+        ("work", [START, "user", END], "started"),
+        ("work >log 2>&1", [START, END], "succeeded"),
+        ("work &>log", [START, END], "ended"),
+        (LOCKED, [START, EXIT_1, END], "ended"),
+        (LOCKED, ["(root) CMD ([5] {})", START, EXIT_1, END], "skipped"),
+        (LOCKED, [START, "later", EXIT_1, END], "failed"),
+        ("grep ERROR log", [START, "later", EXIT_1, END], "ended"),
+        ("cron.daily", ["Job `{}' started", "Job `{}' terminated"], "succeeded"),
+        ("cron.daily", ["Job `{}' started", "Job `{}' terminated (exit status: 1)"], "failed"),
+    ],
+)
+def test_a_success_needs_evidence(command, events, status):
+    runs, statuses = CronRuns({}, strict_guards=False), [None]
+    runs.set_entries([Entry("key", "", user="root", command=command, shell="/bin/dash")])
+    runs.logs_results = True
+    fields = {"_BOOT_ID": "b", "_PID": "7", "_UID": "0", "__REALTIME_TIMESTAMP": "0"}
+    changes = {"user": {"_UID": "1000"}, "later": {"__REALTIME_TIMESTAMP": "60000000"}}
+    for event in events:
+        if event == "gap":
+            runs.note_gap()
+        fields |= changes.get(event, {})
+        reports = runs.read(fields | {"MESSAGE": event.format(command)})
+        statuses += [report.status for report in reports]
+    assert statuses[-1] == status
