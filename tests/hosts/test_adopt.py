@@ -48,17 +48,16 @@ def test_only_lines_that_behave_the_same_move_and_the_undo_restores_every_file(h
     host.write("/etc/cron.d/app", b"# caf\xe9\n0 1 * * * root /opt/prune\n")
     host.write("/etc/cron.d/app.bak", "0 1 * * * root /opt/copy\n")
     host.write("/etc/cron.d/open", "0 1 * * * root /opt/open\n", mode=0o666)
-    host.write("/etc/security/limits.d/app.conf", "www-data soft nofile 1000\n")
     before = all_files(host)
 
     shown = adopt(host, "", status=1)
     assert "becomes the job db-1.prune" in shown
-    assert "limits.d/app.conf applies to cron" in shown
+    assert "pass --accept report" in shown
     assert (all_files(host), job_statuses(server)) == (before, {})
 
     adopt(host)
     moved = dict.fromkeys(["db-1.tick", "db-1.whoami", "db-1.prune"], "active")
-    assert job_statuses(server) == moved | {"db-1.report": "paused"}
+    assert job_statuses(server) == moved
     assert active_lines(host) == staying
     assert active_lines(host, "cat /etc/cron.d/app") == []
     assert (trigger(server, "db-1.whoami"), host.read("/tmp/who")) == ("succeeded", "www-data\n")
@@ -152,3 +151,49 @@ def test_no_line_moves_that_cron_does_not_run_as_written(host, server):
     assert [job for job, status in job_statuses(server).items() if status == "active"] == [
         "db-1.tick"
     ]
+
+
+def drift(server):
+    problems = server.get("/alerting")["problems"]
+    return " ".join(found["cause"] for found in problems if found["kind"] == "crontab_changed")
+
+
+def test_the_weeks_after(host, server):
+    """The comment above a line names its owner, who later puts the line back."""
+    probe = "echo $(umask) $(ulimit -n) $(nice) $DB_HOST"
+    write_script(host, "probe", probe)
+    host.add_user("app")
+    host.write("/usr/sbin/sendmail", "#!/bin/sh\ncat > /tmp/mail\n", mode=0o755)
+    host.write("/etc/security/limits.d/app.conf", "app - nofile 900\napp - priority 10\n")
+    host.run("echo session optional pam_umask.so umask=027 >> /etc/pam.d/cron")
+    host.write("/etc/environment", "DB_HOST=old\n")
+    host.run("crontab -u app -", stdin="MAILTO=finance@example.com\n@yearly /opt/probe\n")
+    digest = "@yearly /bin/bash -l -c 'cd /srv/releases/{} && /opt/digest'"
+    staying = ["@yearly /opt/invoices", "@yearly [ -f /ready ] && /opt/upload"]
+    lines = ["#Ansible: invoices", *staying, "# Puppet Name: digest", digest.format(101)]
+    host.run("crontab -", stdin="\n".join([*lines, "@yearly /opt/dump a", "@yearly /opt/purge\n"]))
+    host.write("/var/spool/cron/crontabs/www-data", "@yearly /opt/restored\n")
+
+    shown = adopt(host, "--yes --accept digest")
+    assert [text in shown for text in ("Ansible writes it", "test is false", "mode 600")] == [1] * 3
+    assert active_lines(host) == staying
+    assert server.get("/jobs/db-1.dump")["misfire"]["policy"] == "skip"
+    host.write("/etc/environment", "DB_HOST=new\n")
+    assert trigger(server, "db-1.probe") == "succeeded"
+    mail = host.read("/tmp/mail").splitlines()
+    assert ("To: finance@example.com" in mail, mail[-1]) == (True, "0027 900 10 new")
+    host.run("tocsin runner --check")
+
+    host.run("(crontab -l; cat) | crontab -", stdin=digest.format(102) + " >/dev/null\n")
+    host.run("usermod --expiredate 1 app")
+    wait_until(lambda: "app has expired" in drift(server), "an alert", timeout=120, poll=2)
+    assert "digest runs twice" in drift(server)
+    assert trigger(server, "db-1.probe") == "failed"
+    assert "it may run twice" in adopt(host, status=1)
+
+    host.run("sed -i '/^script/s/dump a/dump b/' /etc/tocsin/runner.d/cron-dump.toml")
+    server.cli("tocsin jobs pause db-1.purge")
+    shown = adopt(host, "root --undo --yes")
+    assert (shown.count("changed command"), "--accept purge" in shown) == (1, True)
+    returned = ["@yearly /opt/dump a", digest.format(102) + " >/dev/null"]
+    assert active_lines(host) == [*staying, *returned]

@@ -41,6 +41,8 @@ class ImportOptions:
     current_user: str = ""
     """The default for ``user`` in personal crontabs and user units."""
     cron_session: CronSession = field(default_factory=CronSession)
+    pam: str | None = None
+    """Cron's PAM service, perhaps empty, if the runner takes its place on this host."""
     existing: Mapping[str, Sequence[Mapping[str, Any]]] = field(default_factory=dict)
     """The ``jobs``, ``monitors`` and ``credentials`` that exist already."""
     existing_commands: Mapping[str, CommandTable] = field(default_factory=dict)

@@ -63,6 +63,7 @@ class _PollIn(_CheckIn, total=False):
     commands: Annotated[list[_Command], Field(max_length=2_000)]
     free_form: bool
     config_error: Annotated[str, Field(max_length=2_000)]
+    cron_drift: Annotated[str, Field(max_length=2_000)]
     instance: Annotated[str, Field(pattern=r"^[A-Za-z0-9_-]{1,64}$")]
     process: _Line
     stopped_process: _Line

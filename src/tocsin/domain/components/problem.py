@@ -98,6 +98,7 @@ def _register(name: str, component: str, *, critical: bool, after: Millis = 0) -
 RUNNER_OFFLINE = _register("runner_offline", "runner", critical=True, after=MINUTE)
 RUNNER_FILE_REJECTED = _register("runner_file_rejected", "runner", critical=True)
 RUNNER_CLONED = _register("runner_cloned", "runner", critical=True)
+CRONTAB_CHANGED = _register("crontab_changed", "runner", critical=True)
 RUNNER_CLOCK = _register("runner_clock", "runner", critical=False)
 JOB_RETIRED = _register("job_retired", "schedule", critical=False, after=MINUTE)
 SOURCE_OFFLINE = _register("source_offline", "source", critical=True, after=MINUTE)

@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from msgspec.structs import replace
 
 from tocsin.domain.components.problem import (
+    CRONTAB_CHANGED,
     RUNNER_CLOCK,
     RUNNER_CLONED,
     RUNNER_FILE_REJECTED,
@@ -68,6 +69,17 @@ def _runner_problems(runner: Runner, now: Millis) -> Iterator[Problem]:
             remedy=f"Correct this on {host or 'the host'}, or on the server if it says so; the "
             "runner tries again by itself. Until then, the rejected change has no effect. Other "
             "changes apply." + " `tocsin runner --check` tests a correction." * names_file,
+        )
+    if runner.host.cron_drift:
+        yield CRONTAB_CHANGED.problem(
+            name,
+            namespace=runner.namespace,
+            host=host,
+            cause=f"The adopted command {runner.host.cron_drift}",
+            remedy="To keep the job, remove any new line from cron and from the tool that writes "
+            "it; if the job's comment is gone too, rename its file so that it does not begin with "
+            "cron-. To end the job, run `tocsin runner adopt --undo`, or delete that file in "
+            "/etc/tocsin/runner.d. If a new line is different work, end it with `# other work`.",
         )
     if clones := ", ".join(clone_hosts(runner, now)):
         yield RUNNER_CLONED.problem(

@@ -39,6 +39,8 @@ class RunnerHost(Value, frozen=True, kw_only=True):
     free_form: bool = False
     config_error: str = ""
     """Which of its files the runner has rejected and why, a line for each."""
+    cron_drift: str = ""
+    """Which adopted lines cron runs again, or would no longer run."""
     instance: str = ""
     """The same until the host boots again or the state directory changes; empty in 0.2.0."""
     process: str = ""

@@ -3,13 +3,14 @@
 from dataclasses import dataclass, replace
 
 from tocsin.importers.commands.crontab import AT_BOOT, read_crontab_commands
-from tocsin.importers.commands.runner_file import append_commands
+from tocsin.importers.commands.runner_file import CommandTable, append_commands
 from tocsin.importers.discovery.crontab import Crontab
 from tocsin.importers.entries import ImportedEntry, move_job_into_command
 from tocsin.importers.errors import InvalidFile, SkippedEntry
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import PAUSED_BECAUSE, ImportCollector
 from tocsin.standalone.adopt.command_files import STAGED_START
+from tocsin.standalone.cron.commands import fails_if_locked
 from tocsin.standalone.runner.config import MAX_COMMANDS
 
 
@@ -53,6 +54,8 @@ def _convert_entry(
     job["schedule"] = job["schedule"] | {"starts_at": STAGED_START}
     name = job["target"]["command"]
     table = move_job_into_command(replace(entry, definition=job), replace(entry.command, cron=""))
+    if options.pam is not None:
+        table = _imitate_cron(table, options)
     paused = next((text for text in entry.comments if text.startswith(PAUSED_BECAUSE)), "")
     return ConvertedLine(
         number=number,
@@ -60,3 +63,19 @@ def _convert_entry(
         table=append_commands("", {name: table}, {}),
         obstacle=paused.removeprefix(PAUSED_BECAUSE),
     )
+
+
+def _imitate_cron(table: CommandTable, options: ImportOptions) -> CommandTable:
+    """Give a command cron's session and mail, and no late start. The host shows what differs."""
+    env = table.settings.get("env", {})
+    from_pam = {**options.cron_session.environment, "PATH": None} if options.pam else {}
+    settings = {
+        **table.settings,
+        "env": {name: value for name, value in env.items() if from_pam.get(name) != value},
+        "pam": options.pam,
+        "mail_to": env.get("MAILTO", "" if options.notify_output else table.settings["user"]),
+        "misfire": {"policy": "skip", "grace": "30s"},
+        "start_timeout": "30s",
+        "overlap": "skip" if fails_if_locked(table.settings["script"]) else None,
+    }
+    return CommandTable(settings={key: value for key, value in settings.items() if value})

@@ -13,6 +13,7 @@ from tocsin.importers.names import name_from_command, slugify
 from tocsin.importers.options import ImportOptions
 from tocsin.importers.results import ImportCollector
 from tocsin.importers.shell.lists import find_outside_variables
+from tocsin.standalone.cron.commands import find_program
 from tocsin.standalone.cron.lines import split_cron_stdin
 
 AT_BOOT = "it runs when the machine starts; leave it in cron"
@@ -99,9 +100,16 @@ def _add_job(line: ScheduledCommand, table: Crontab, collector: ImportCollector)
         else "unlike in cron, the newest run that an outage of Tocsin or this host prevented "
         "starts late; to skip it, set the misfire policy to skip and shorten start_timeout"
     )
+    name, program = name_from_command(line.command), find_program(script)
+    if (
+        options.pam is not None
+        and program not in {"curl", "wget", "command"}
+        and program not in name
+    ):
+        name = program
     collector.add_command_job(
         line.location,
-        find_monitor_name(script) or name_from_command(line.command),
+        find_monitor_name(script) or name,
         {
             "script": script,
             "shell": shell,

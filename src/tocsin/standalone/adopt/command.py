@@ -10,7 +10,6 @@ import time
 from collections.abc import Sequence
 from pathlib import Path
 
-from tocsin.standalone.adopt.cron_session import find_uncopied_settings
 from tocsin.standalone.adopt.handover import back_up, move_to_cron, move_to_runner
 from tocsin.standalone.adopt.plan import CrontabPlan, Line, plan_adoption
 from tocsin.standalone.adopt.server import Server
@@ -25,6 +24,7 @@ from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.installer import ask, printable
 from tocsin.standalone.runner.journal import ConnectionSettings
 from tocsin.standalone.runner.parser import create_parser
+from tocsin.standalone.runner.schedules import read_schedules
 from tocsin.standalone.runner.server import Unavailable
 from tocsin.standalone.runner.setup import Setup, add_setup_options
 from tocsin.standalone.runner.templates import CONFIG, KEY, UNIT, unit_allows_http
@@ -51,13 +51,20 @@ def _build_parser() -> argparse.ArgumentParser:
         "that belong to no package.",
     )
     add("--undo", action="store_true", help="Give the moved lines back to cron.")
+    add(
+        "--accept",
+        metavar="NAME",
+        action="append",
+        default=[],
+        help="Move this line despite the difference or owner that is shown for it.",
+    )
     add("--yes", action="store_true", help="Do not ask.")
     add(
         "--notify-output",
         metavar="CHANNEL",
         action="append",
         default=[],
-        help="Send what commands print to this channel, as cron's emails did.",
+        help="Send what commands print to this channel, and no longer to their user's mailbox.",
     )
     add(
         "--set",
@@ -88,13 +95,14 @@ def _adopt(options: argparse.Namespace) -> None:
     warn_about_repeats(f"--set {name}" for name, _ in options.set)
     choices = {"variables": dict(options.set), "notify_output": options.notify_output}
     plans = plan_adoption(options.crontabs, choices, files, server)
+    for plan in plans:
+        for line in plan.lines:
+            line.require_consent(options.accept)
     _print_plans(plans, moves="becomes the job {}", stays="stays in cron", runner=server.runner)
     lines = [line for plan in plans for line in plan.moving]
-    if lines and not options.notify_output:
-        print("Output will be stored, not mailed. To send it, pass --notify-output CHANNEL.")
-    for file in find_uncopied_settings() if lines else ():
-        print(f"Warning: {file} applies to cron, but not to the runner.")
-    question = f"Move {_count(lines)} to Tocsin?" if lines else "Update the paused jobs?"
+    if lines:
+        print("While Tocsin cannot be reached, their runs are left out, and you get an alert.")
+    question = f"Move {_count(lines)} to Tocsin?" if lines else "Remove the paused jobs?"
     if changed := _approve(plans, files, None if options.yes else question):
         starts_at = move_to_runner(changed, files, server)
         if moved := _print_failures(lines, "stays in cron"):
@@ -109,15 +117,23 @@ def _undo(options: argparse.Namespace) -> None:
     if not is_cron_running():
         raise Failed("cron is not running, so nothing would run the lines; start it first")
     plans = plan_undo(options.crontabs, files)
+    try:
+        server = _connect(options, files)
+        statuses = server.call("check", {"schedules": read_schedules(files)})["stored"]
+    except (ConfigError, Failed, Unavailable) as error:
+        server, statuses = None, {}
+        print(f"Without the server, paused jobs return too, and the others may alert: {error}")
+    for plan in plans:
+        for line in plan.moving:
+            in_file = files.config.commands[line.command].job.get("paused")
+            is_paused = in_file or statuses.get(line.command) == "paused"
+            if is_paused and not line.has_returned and line.command not in plan.staged:
+                line.differences = ["its job is paused, and cron would run it", *line.differences]
+                line.require_consent(options.accept)
     _print_plans(plans, moves="returns to cron", stays="stays as it is")
     lines = [line for plan in plans for line in plan.moving]
-    question = f"Give {_count(lines)} back to cron? Later edits and pauses will not apply there."
+    question = f"Give {_count(lines)} back to cron?"
     if changed := _approve(plans, files, None if options.yes else question):
-        try:
-            server = _connect(options, files)
-        except (ConfigError, Failed, Unavailable) as error:
-            server = None
-            print(f"The jobs cannot be paused, so they may alert until you do that: {error}")
         starts_at = move_to_cron(changed, files, server)
         if moved := _print_failures(lines, "stays in Tocsin"):
             print(f"Cron runs {_count(moved)} again from {_clock_time(starts_at)}.")
@@ -171,10 +187,8 @@ def _print_plans(plans: Sequence[CrontabPlan], *, moves: str, stays: str, runner
         if plan.obstacle:
             _print_outcome(f"{stays}: {plan.obstacle}")
         for line in plan.lines:
-            job = f"{runner}.{line.command}"
-            paused = f", and its job {job} is paused" if line.command else ""
-            outcome = f"{stays}{paused}: {line.obstacle}" if line.obstacle else moves.format(job)
-            _print_line(line, outcome)
+            outcome = "; ".join([moves.format(f"{runner}.{line.command}"), *line.differences])
+            _print_line(line, f"{stays}: {line.obstacle}" if line.obstacle else outcome)
     print()
 
 

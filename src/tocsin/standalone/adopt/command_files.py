@@ -10,7 +10,7 @@ import json
 import re
 import time
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -34,6 +34,8 @@ class Origin(NamedTuple):
     crontab: HostCrontab
     line: str
     staged: bool
+    siblings: Sequence[str] = ()
+    """The similar lines that existed beside it, and so are other work."""
 
 
 def file_path(files: ConfigFiles, command: str) -> Path:
@@ -41,16 +43,15 @@ def file_path(files: ConfigFiles, command: str) -> Path:
     return files.directory / f"cron-{command}.toml"
 
 
-def write_command(
-    path: Path, crontab: HostCrontab, line: str, table: str, starts_at: int | None
-) -> None:
+def write_command(path: Path, origin: Origin, table: str, starts_at: int | None) -> None:
     """Write a command whose job starts at a Unix time, or without one a staged command."""
     if starts_at is None:
         table += _STAGED_SETTINGS
     else:
         instant = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(starts_at))
         table = instant.join(table.rsplit(STAGED_START, 1))
-    write_private_file(path, f"{_HEADER}{json.dumps([crontab.name, line])}\n\n{table}".encode())
+    header = json.dumps([origin.crontab.name, origin.line, *origin.siblings])
+    write_private_file(path, f"{_HEADER}{header}\n\n{table}".encode())
 
 
 def pause_command(files: ConfigFiles, command: str) -> None:
@@ -67,13 +68,15 @@ def read_origins(files: ConfigFiles) -> dict[str, Origin]:
     """Return the origin of each adopted command that still has a valid file to itself."""
     origins, counts = {}, Counter(map(files.locate, files.config.commands))
     for name, command in files.config.commands.items():
+        if counts[files.locate(name)] > 1:
+            continue
         path = str(file_path(files, name))
-        if files.locate(name) == path and counts[path] == 1 and path not in files.errors:
+        if files.locate(name) == path and path not in files.errors:
             with suppress(ValueError, TypeError):
                 header = Path(path).read_text("utf-8").partition(_HEADER)[2].partition("\n")[0]
-                crontab, line = json.loads(header)
+                crontab, line, *siblings = json.loads(header)
                 staged = command.job.get("schedule", {}).get("starts_at") == STAGED_START
-                origins[name] = Origin(HostCrontab(crontab), line, staged)
+                origins[name] = Origin(HostCrontab(crontab), line, staged, siblings)
     return origins
 
 

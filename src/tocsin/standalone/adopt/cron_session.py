@@ -41,11 +41,9 @@ def read_cron_session(now: int) -> CronSession:
     )
 
 
-def find_uncopied_settings() -> list[Path]:
-    """Return PAM's files that have limits or variables, which only cron's commands get."""
-    folder = ETC / "security"
-    paths = [folder / "pam_env.conf", folder / "limits.conf", *folder.glob("limits.d/*.conf")]
-    return [path for path in paths if re.search(r"(?m)^[ \t]*[^#\s]", _read(str(path)))]
+def find_pam_service() -> str:
+    """Return the name under which this host's cron uses PAM, if it does."""
+    return next((name for name in ("cron", "crond") if (ETC / "pam.d" / name).exists()), "")
 
 
 def _unquote(value: str) -> str:

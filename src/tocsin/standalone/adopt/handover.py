@@ -14,7 +14,7 @@ from tocsin.files import write_private_file
 from tocsin.standalone.adopt.command_files import file_path, pause_command, write_command
 from tocsin.standalone.adopt.plan import CrontabPlan
 from tocsin.standalone.adopt.server import Server
-from tocsin.standalone.cron.crontabs import disable_lines, enable_lines
+from tocsin.standalone.cron.crontabs import disable_lines, enable_lines, remove_lines
 from tocsin.standalone.runner.failure import Failed
 from tocsin.standalone.runner.files import ConfigFiles
 
@@ -101,7 +101,7 @@ def _stage(plan: CrontabPlan, files: ConfigFiles) -> None:
     _give_back(plan, files, set(plan.staged) - set(lines))
     files.directory.mkdir(exist_ok=True)
     for command, line in lines.items():
-        write_command(file_path(files, command), plan.crontab, line.text, line.table, None)
+        write_command(file_path(files, command), plan.origin_of(line), line.table, None)
 
 
 def _activate(plan: CrontabPlan, files: ConfigFiles, starts_at: int) -> None:
@@ -112,7 +112,7 @@ def _activate(plan: CrontabPlan, files: ConfigFiles, starts_at: int) -> None:
         plan.crontab.write(disable_lines(text, {line.number: line.command for line in plan.moving}))
         for line in plan.moving:
             write_command(
-                file_path(files, line.command), plan.crontab, line.text, line.table, starts_at
+                file_path(files, line.command), plan.origin_of(line), line.table, starts_at
             )
     except (Failed, OSError) as error:
         _leave_in_cron(plan, files, (), str(error))
@@ -146,7 +146,8 @@ def _enable_in_cron(plan: CrontabPlan, commands: Collection[str]) -> None:
     text = ""
     with suppress(FileNotFoundError):  # The user has just removed the crontab.
         text = plan.crontab.read()
-    if (enabled := enable_lines(text, commands)) != text:
+    doubled = {line.command for line in plan.lines if line.has_returned}.intersection(commands)
+    if (enabled := enable_lines(remove_lines(text, doubled), commands)) != text:
         plan.crontab.write(enabled)
 
 

@@ -9,7 +9,9 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from tocsin.standalone.adopt.command_files import Origin, file_path, read_origins, staged_commands
-from tocsin.standalone.adopt.cron_session import read_cron_session
+from tocsin.standalone.adopt.cron_session import find_pam_service, read_cron_session
+from tocsin.standalone.adopt.differences import find_differences
+from tocsin.standalone.adopt.drift import Cron
 from tocsin.standalone.adopt.obstacles import find_obstacle
 from tocsin.standalone.adopt.server import Server
 from tocsin.standalone.cron.crontabs import (
@@ -26,10 +28,13 @@ from tocsin.standalone.runner.policy import NotStarted, Policy
 from tocsin.standalone.runner.schedules import read_schedules
 from tocsin.standalone.timezone import system_timezone
 
+CONVERSION_TIMEOUT = 120
+"""Seconds. A busy server may first have to start a worker."""
+
 
 @dataclass
 class Line:
-    """A line of a crontab. With both a ``command`` and an ``obstacle``, it gets a paused job."""
+    """A line of a crontab."""
 
     number: int
     text: str
@@ -41,6 +46,17 @@ class Line:
     """Why it stays in cron."""
     failed: bool = False
     """Whether it should have moved, so that the command must not exit with 0."""
+    differences: Sequence[str] = ()
+    """What will not be as it was, or may bring the line back."""
+    siblings: Sequence[str] = ()
+    has_returned: bool = False
+    """In an undo: whether cron already has a line for its work."""
+
+    def require_consent(self, accepted: Sequence[str]) -> None:
+        """Leave a line that has differences as it is, unless ``--accept`` names it."""
+        if self.differences and not self.obstacle and self.command not in accepted:
+            advice = f"To move it anyway, pass --accept {self.command}"
+            self.command, self.obstacle = "", f"{'; '.join(self.differences)}. {advice}"
 
     def fail(self, reason: str) -> None:
         """Leave the line as it is, without a job."""
@@ -65,6 +81,10 @@ class CrontabPlan:
         """The lines that change hands."""
         return [line for line in self.lines if not line.obstacle]
 
+    def origin_of(self, line: Line) -> Origin:
+        """Return what a command's file records about its line."""
+        return Origin(self.crontab, line.text, staged=False, siblings=line.siblings)
+
 
 def plan_adoption(
     names: Sequence[str], choices: Mapping[str, Any], files: ConfigFiles, server: Server
@@ -73,6 +93,13 @@ def plan_adoption(
     request = {**_describe_host(), **choices}
     taken, origins = set(files.config.commands), read_origins(files)
     plans = [CrontabPlan(crontab, crontab.read()) for crontab in find_crontabs(names)]
+    cron = Cron.read()
+    returned = {
+        (crontab, line.number): name
+        for name, origin in origins.items()
+        if not origin.staged
+        for crontab, line in cron.find_twins(origin)
+    }
     for plan in plans:
         plan.obstacle = find_obstacle(plan.crontab, plan.text, named=bool(names))
         if plan.obstacle:
@@ -83,11 +110,14 @@ def plan_adoption(
         for line in filter(lambda line: line.command, plan.lines):
             name, draft = line.command, ConfigFiles(files.path)
             draft.config = parse_config(line.table)
-            origin = Origin(plan.crontab, line.text, staged=False)
-            if twin := _find_twin(draft.config.commands[name], origin, files, origins):
+            command = draft.config.commands[name]
+            _describe(line, plan, command, cron)
+            if twin := returned.get((plan.crontab, line.number)) or _find_twin(
+                command, files, origins
+            ):
                 line.fail(
                     f"it may run twice, here and as {twin} in {files.locate(twin)}; remove one, "
-                    "or end this line with a comment if it is other work"
+                    "or end this line with '# other work'"
                 )
             elif name in taken or (name not in plan.staged and file_path(files, name).exists()):
                 line.fail(f"the name {name} is in use in {files.directory}")
@@ -107,6 +137,7 @@ def _describe_host() -> dict[str, Any]:
         "environment": session.environment,
         "expired_users": list(session.expired_users),
         "cronie": is_cronie(),
+        "pam": find_pam_service(),
     }
 
 
@@ -114,7 +145,9 @@ def _convert(plan: CrontabPlan, request: Mapping[str, Any], server: Server) -> l
     # A line is disabled while its command is staged only if an adoption was killed at that point.
     text = os.fsencode(enable_lines(plan.text, plan.staged)).decode(errors="replace")
     try:
-        found = server.call("crontab", {**request, "text": text, "user": plan.crontab.user})
+        found = server.call(
+            "crontab", {**request, "text": text, "user": plan.crontab.user}, CONVERSION_TIMEOUT
+        )
     except Failed as error:
         raise Failed(f"{plan.crontab}: {error}") from None
     texts = ["", *text.split("\n")]
@@ -126,19 +159,32 @@ def _convert(plan: CrontabPlan, request: Mapping[str, Any], server: Server) -> l
     ]
 
 
-def _find_twin(
-    new: Command, origin: Origin, files: ConfigFiles, origins: Mapping[str, Origin]
-) -> str:
+def _describe(line: Line, plan: CrontabPlan, command: Command, cron: Cron) -> None:
+    """Add what only the host knows about a line that the server has converted."""
+    above = plan.text.split("\n")[: line.number - 1]
+    found = find_differences(plan.crontab, above, command.script or "")
+    line.differences, line.obstacle = [*filter(None, [line.obstacle]), *found], ""
+    line.siblings = [
+        other.summary
+        for crontab, other in cron.find_twins(plan.origin_of(line))
+        if (crontab, other.number) != (plan.crontab, line.number)
+    ]
+    if above and above[-1].startswith("#") and above[-1].isprintable():
+        line.table = f"{above[-1]}\n{line.table}"
+
+
+def _find_twin(new: Command, files: ConfigFiles, origins: Mapping[str, Origin]) -> str:
     """Return a command of the runner that may already do the work of a line."""
     for name, old in files.config.commands.items():
         if name in origins and origins[name].staged:
             continue
         # A command without a schedule may have a job on the server.
         cron = old.job.get("schedule", {}).get("cron")
-        if origins.get(name) == origin or (
-            (old.script, old.stdin, old.user or "root") == (new.script, new.stdin, new.user)
-            and cron in (None, new.job["schedule"]["cron"])
-        ):
+        if (old.script, old.stdin, old.user or "root") == (
+            new.script,
+            new.stdin,
+            new.user,
+        ) and cron in (None, new.job["schedule"]["cron"]):
             return name
     return ""
 

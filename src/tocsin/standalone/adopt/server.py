@@ -15,6 +15,7 @@ from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.journal import ConnectionSettings
 from tocsin.standalone.runner.schedules import read_schedules
 from tocsin.standalone.runner.server import Unavailable
+from tocsin.standalone.sockets import TIMEOUT
 
 MAX_CLOCK_OFFSET_MS = 3_000
 """Cron follows this host's clock and jobs the server's. Both must agree on the current minute."""
@@ -39,10 +40,14 @@ class Server:
                 "run could be missed; synchronize them first"
             )
 
-    def call(self, action: str, body: Mapping[str, Any]) -> dict[str, Any]:
+    def call(
+        self, action: str, body: Mapping[str, Any], timeout: float = TIMEOUT
+    ) -> dict[str, Any]:
         """Return the response to a request; raise ``Failed`` or ``Unavailable``."""
         settings = self._settings
-        status, response = call_any_node(settings.addresses, action, settings.read_key(), body)
+        status, response = call_any_node(
+            settings.addresses, action, settings.read_key(), body, timeout
+        )
         if status != 200:
             raise Failed(f"the server returned {status}: {response.get('detail')}")
         return response

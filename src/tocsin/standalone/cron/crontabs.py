@@ -79,6 +79,12 @@ def enable_lines(text: str, commands: Collection[str]) -> str:
     return _DISABLED.sub(lambda mark: "" if mark[1] in commands else mark[0], text)
 
 
+def remove_lines(text: str, commands: Collection[str]) -> str:
+    """Delete the lines that these commands replaced."""
+    numbers = {number for number, command, _ in disabled_lines(text) if command in commands}
+    return "\n".join(line for at, line in enumerate(text.split("\n"), 1) if at not in numbers)
+
+
 def disabled_lines(text: str) -> Iterator[tuple[int, str, str]]:
     """Yield the number, the command and the original text of each disabled line."""
     for number, line in enumerate(text.split("\n"), 1):

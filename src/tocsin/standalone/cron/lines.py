@@ -26,6 +26,11 @@ class CronLine(NamedTuple):
     """Without the standard input that follows a ``%``."""
     settings: Mapping[str, str]
 
+    @property
+    def summary(self) -> str:
+        """Its schedule and command."""
+        return f"{self.when} {self.command.strip()}"
+
 
 def read_lines(text: str, user: str) -> Iterator[CronLine]:
     """Yield the commands of a user's crontab, or without a user those of a system crontab."""

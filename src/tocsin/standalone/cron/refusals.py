@@ -8,6 +8,7 @@ import stat
 
 from tocsin.standalone.cron.crontabs import HostCrontab
 
+_BACKUP = re.compile(r"~$|\.(dpkg-|ucf-|rpm|bak|old|orig|save|disabled|off)[^.]*$")
 _ACCEPTED_LINE = re.compile(
     r"\s*(?:$|#|[^\s=]+\s*=\s*\S|(?:@\w+\s+|(?:(?:[\d*,/-]|[A-Za-z]{3})+\s+){5})(?P<user>\S+)\s+\S)"
 )
@@ -33,6 +34,11 @@ def find_refusal(crontab: HostCrontab, text: str) -> str:
 def is_run_by_name(name: str) -> bool:
     """Whether Debian's cron and ``run-parts`` use a file of this name."""
     return bool(re.fullmatch(r"[A-Za-z0-9_-]+", name))
+
+
+def is_backup(crontab: HostCrontab) -> bool:
+    """Whether a system crontab's name says that it is not meant to run."""
+    return not crontab.user and bool(_BACKUP.search(crontab.name))
 
 
 def find_uid(user: str) -> int | None:

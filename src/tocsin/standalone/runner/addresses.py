@@ -13,7 +13,7 @@ from tocsin.client.logins import is_this_machine
 from tocsin.standalone.connection import Connection, describe_error, normalize_address
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.server import Unavailable
-from tocsin.standalone.sockets import tls_context
+from tocsin.standalone.sockets import TIMEOUT, tls_context
 
 
 def find_servers(
@@ -54,7 +54,11 @@ def _load_ca_certificates() -> None:
 
 
 def call_any_node(
-    addresses: Sequence[str], action: str, credential: str, body: Mapping[str, Any]
+    addresses: Sequence[str],
+    action: str,
+    credential: str,
+    body: Mapping[str, Any],
+    timeout: float = TIMEOUT,
 ) -> tuple[int, dict[str, Any]]:
     """Return the status and body from the first node that responds; raise ``Unavailable``."""
     headers = {"Authorization": f"Bearer {credential}", "Content-Type": "application/json"}
@@ -63,7 +67,7 @@ def call_any_node(
         try:
             with closing(Connection(address)) as connection:
                 path, content = f"/api/v1/runner/{action}", json.dumps(body).encode()
-                status, response = connection.post(path, headers, content)
+                status, response = connection.post(path, headers, content, timeout=timeout)
         except (OSError, ValueError) as error:
             reasons.append(f"cannot reach {address}: {describe_error(error)}")
             continue

@@ -8,6 +8,7 @@ import sys
 from collections.abc import Callable
 from pathlib import Path
 
+from tocsin.standalone.adopt.drift import find_drift
 from tocsin.standalone.runner.addresses import call_any_node
 from tocsin.standalone.runner.config import ConfigError
 from tocsin.standalone.runner.files import ConfigFiles
@@ -22,7 +23,7 @@ _SHELLS = frozenset({"sh", "bash", "dash", "ash", "ksh", "ksh93", "mksh", "zsh",
 
 def check_files(files: ConfigFiles, find_settings: Callable[[], ConnectionSettings]) -> int:
     """List the commands and print each mistake; return 2 if there is one, 1 if that is unknown."""
-    problems = [f"{path}: {reason}" for path, reason in files.errors.items()]
+    problems = [f"{path}: {reason}" for path, reason in files.errors.items()] + find_drift(files)
     commands, policy = files.config.commands, Policy(files, free_form=False)
     width = max(map(len, commands), default=0)
     described, unchecked = {}, None

@@ -56,6 +56,8 @@ class Command(NamedTuple):
     allow_args: tuple[re.Pattern[str], ...] = ()
     allow_env: tuple[str, ...] = ()
     allow_stdin: bool = False
+    pam: str | None = None
+    mail_to: str | None = None
     job: dict[str, Any] = {}  # noqa: RUF012  # never changed
     """The schedule and policies as JSON."""
 
@@ -138,7 +140,7 @@ def _parse_command(name: str, table: Any) -> Command:
     )
     # A mistyped name would leave the value readable. The entry is not quoted: it may be the value.
     for number, variable in enumerate(command.secret_env, 1):
-        if variable not in command.env and not command.allows_variable(variable):
+        if not (variable in command.env or command.allows_variable(variable) or command.pam):
             raise ConfigError(
                 f"{location}.secret_env: entry {number} is not the name of a variable in env or "
                 "allow_env"
@@ -284,4 +286,6 @@ _PARSERS: dict[str, Callable[[Any], Any]] = {
     "allow_args": _parse_patterns,
     "allow_env": _parse_strings,
     "allow_stdin": _parse_bool,
+    "pam": _parse_string,
+    "mail_to": _parse_string,
 }

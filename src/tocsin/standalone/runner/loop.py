@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any, NoReturn
 
+from tocsin.standalone.adopt.drift import find_drift
 from tocsin.standalone.runner.clock import measure_offset
 from tocsin.standalone.runner.journal import SLOTS, Entry, Journal, State
 from tocsin.standalone.runner.log import log
@@ -38,6 +39,9 @@ _NO_RECORD: dict[str, Any] = {
 
 _RUN_ID = re.compile(r"[A-Za-z0-9._-]{1,200}")
 
+DRIFT_INTERVAL = 15.0
+"""Seconds between comparisons of the adopted lines with the crontabs."""
+
 
 class _PollOutdated(Exception):
     """The configured commands changed while a poll request to the server was waiting."""
@@ -54,6 +58,7 @@ class Runner:
         self._policy = policy
         self._schedules = ScheduleSender(policy.files)
         self._max_runs = max_runs
+        self._drift, self._drift_due = "", 0.0
         self._entries = {slot: entry for slot in range(SLOTS) if (entry := journal.read(slot))}
         self._active = dict.fromkeys(self._entries, 0.0)
         """The slots of unreported runs, each with the earliest time to fork another supervisor."""
@@ -99,6 +104,11 @@ class Runner:
             "max_upcoming": max_upcoming,
             "wait": wait if self._connected else 0,
         }
+        if time.monotonic() >= self._drift_due:
+            self._drift = "; ".join(find_drift(self._policy.files))
+            self._drift_due = time.monotonic() + DRIFT_INTERVAL
+        if self._drift:
+            request["cron_drift"] = self._drift.encode(errors="replace").decode()[:2_000]
         self._schedules.add_to(request)
         sent_at = time.time()
         try:

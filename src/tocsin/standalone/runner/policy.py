@@ -10,6 +10,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from tocsin.standalone.adopt.cron_session import read_cron_session
 from tocsin.standalone.runner.config import Command
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.log import log
@@ -54,6 +55,8 @@ class ProcessSpec(NamedTuple):
     keep_background: bool
     secrets: list[str]
     """The values of the variables that the file marks as secret."""
+    pam: str | None = None
+    mail_to: str | None = None
 
 
 class Policy:
@@ -117,6 +120,7 @@ class Policy:
         if f"{directory}/".startswith("~/"):
             directory = home + directory[1:]
         secret_env = command.secret_env + self.files.config.secret_env
+        known = {**read_cron_session(0).environment, **env} if command.pam and secret_env else env
         argv = command.argv or (command.shell, "-c", command.script or "", script_name)
         return ProcessSpec(
             argv=[*argv, *(run.get("args") or ())],
@@ -128,7 +132,9 @@ class Policy:
             kill_after=_shorter_duration(command.kill_after, run.get("kill_after_ms"), KILL_AFTER),
             success_codes=command.success_codes,
             keep_background=command.keep_background,
-            secrets=[env[name] for name in secret_env if name in env],
+            secrets=[known[name] for name in secret_env if name in known],
+            pam=command.pam,
+            mail_to=command.mail_to,
         )
 
     def _free_form_command(self, run: Assignment) -> Command:

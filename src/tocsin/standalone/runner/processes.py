@@ -12,6 +12,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple, NoReturn
 
+from tocsin.standalone.runner.pam import open_session
 from tocsin.standalone.runner.policy import RUN_VARIABLE, Account, NotStarted, ProcessSpec
 
 _READ_SIZE = 65_536
@@ -22,7 +23,7 @@ _PR_SET_CHILD_SUBREAPER = 36
 _IGNORED_SIGNALS = [n for n in signal.valid_signals() if signal.getsignal(n) is signal.SIG_IGN]
 """Signals that Python or the runner's parent ignores. A command would inherit that setting."""
 
-_REHEARSAL = marshal.dumps((["/"], {"PATH": "/"}, ("", "", 0, 0, None), ".", False))
+_REHEARSAL = marshal.dumps((["/"], {"PATH": "/"}, ("", "", 0, 0, None), ".", False, None))
 """A request that changes nothing and fails at its last step, since a directory cannot be executed.
 
 A forked process copies each page of memory on first use, which takes longer than the work itself.
@@ -85,7 +86,7 @@ class Launcher:
     def start(self, spec: ProcessSpec) -> None:
         """Start the command; raise ``NotStarted`` or ``OSError`` if that fails."""
         account, has_input = tuple(spec.account), bool(spec.stdin)
-        request = marshal.dumps((spec.argv, spec.env, account, spec.directory, has_input))
+        request = marshal.dumps((spec.argv, spec.env, account, spec.directory, has_input, spec.pam))
         while request:
             request = request[os.write(self._request, request) :]
         os.close(self._request)
@@ -125,10 +126,12 @@ def _execute(request: bytes, stdin: int) -> str:
     """Replace this process with the requested command, or return why that failed."""
     step = "cannot start"
     try:
-        words, variables, identity, directory, has_input = marshal.loads(request)  # noqa: S302
+        words, variables, identity, directory, has_input, pam = marshal.loads(request)  # noqa: S302
         account = Account(*identity)
         if has_input:
             os.dup2(stdin, 0)
+        step = f"PAM refuses a session for {account.name}"
+        env = open_session(pam, account.name) if pam else {}
         step = f"cannot change to user {account.name}"
         if account.groups is not None:
             for pipe in (0, 1) if has_input else (1,):
@@ -141,7 +144,7 @@ def _execute(request: bytes, stdin: int) -> str:
         step = f"cannot run {words[0]}"
         # As UTF-8, whatever the runner's locale is.
         argv = [word.encode() for word in words]
-        env = {name.encode(): value.encode() for name, value in variables.items()}
+        env |= {name.encode(): value.encode() for name, value in variables.items()}
         os.execvpe(argv[0], argv, env)  # noqa: S606
     except (OSError, ValueError) as error:
         return _describe_failure(step, error)

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 from tocsin.standalone.runner import clock
 from tocsin.standalone.runner.journal import Entry, Journal, State
 from tocsin.standalone.runner.log import log
+from tocsin.standalone.runner.mail import OutputMail
 from tocsin.standalone.runner.output import Masker, OutputBuffer
 from tocsin.standalone.runner.policy import KILL_AFTER, Assignment, NotStarted, Policy
 from tocsin.standalone.runner.processes import (
@@ -155,9 +156,13 @@ class Supervisor:
             launcher = launcher or Launcher()
             details = {"process": launcher.process, "kill_after": spec.kill_after}
             self._journal.write(self._entry._replace(state=State.STARTED, details=details))
-            self._tree = tree = ProcessTree(
-                launcher, spec, self._waker, lambda data: self._output.append(masker.feed(data))
-            )
+            mail = OutputMail(spec, run["job_name"])
+
+            def keep(data: bytes, *, final: bool = False) -> None:
+                self._output.append(data := masker.feed(data, final=final))
+                mail.append(data)
+
+            self._tree = tree = ProcessTree(launcher, spec, self._waker, keep)
         except (NotStarted, OSError) as error:
             reason = str(error) if isinstance(error, NotStarted) else f"cannot start: {error}"
             masked = masker.feed(reason.encode(errors="replace"), final=True)
@@ -168,7 +173,8 @@ class Supervisor:
         log("run.started", run=self._entry.run_id, job=run["job_name"], pid=tree.pid)
         reporter = self._start_reporter(run.get("heartbeat_ms", 0) / 1_000 or HEARTBEAT_INTERVAL)
         result = tree.wait(lambda: reporter.cancelled)
-        self._output.append(masker.feed(b"", final=True))
+        keep(b"", final=True)
+        self._output.append(mail.send().encode())
         if result.get("exit_code") != 0 and (self._shutting_down or is_host_stopping()):
             result["during_shutdown"] = True
         return result

@@ -180,10 +180,10 @@ def _print_preview(settings: Settings) -> bool:
     for place, entries in groupby([*lines, *timers], key=lambda entry: entry.place):
         print(f"\n{printable(place)}")
         for entry in entries:
-            _print_wrapped(f"  {entry.key:28} {_describe(entry, settings)}", 31)
+            _print_wrapped(f"  {entry.key:28} {printable(_describe(entry, settings))}", 31)
     print()
     for problem in crontabs.problems:
-        _print_wrapped(f"Warning: {problem}", 2)
+        _print_wrapped(f"Warning: {printable(problem)}", 2)
     print(
         f"Each watched entry gets a monitor, such as {monitor_name(settings.name, 'root.backup')}."
     )
@@ -201,6 +201,4 @@ def _describe(entry: Entry, settings: Settings) -> str:
 
 
 def _print_wrapped(text: str, indent: int) -> None:
-    print(
-        textwrap.fill(printable(text), 80, subsequent_indent=" " * indent, break_on_hyphens=False)
-    )
+    print(textwrap.fill(text, 80, subsequent_indent=" " * indent, break_on_hyphens=False))

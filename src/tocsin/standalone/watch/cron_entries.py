@@ -13,14 +13,13 @@ from typing import Any
 from tocsin.standalone.cron.commands import find_guard, find_monitor_names, find_program
 from tocsin.standalone.cron.crontabs import HostCrontab, find_crontabs, is_cronie, is_packaged
 from tocsin.standalone.cron.lines import CronLine, read_lines
-from tocsin.standalone.cron.refusals import find_refusal, is_run_by_name
+from tocsin.standalone.cron.refusals import find_refusal, is_backup, is_run_by_name
 from tocsin.standalone.timezone import system_timezone
 from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
 from tocsin.standalone.watch.settings import Settings, matches
 
 _DIRECTORIES = ("cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly")
 _RUN_PARTS = re.compile(rf"\brun-parts .*/etc/({'|'.join(_DIRECTORIES)})\b")
-_BACKUP = re.compile(r"~$|\.(dpkg-|ucf-|rpm|bak|old|orig|save|disabled|off)[^.]*$")
 
 
 class CronEntries:
@@ -39,7 +38,7 @@ class CronEntries:
         """Return the present entries, which are the same list while nothing has changed."""
         texts, self.problems = {}, []
         for crontab in find_crontabs(()):
-            if matches(self._settings.exclude, crontab.name) or _BACKUP.search(crontab.path.name):
+            if matches(self._settings.exclude, crontab.name) or is_backup(crontab):
                 continue
             with suppress(FileNotFoundError):
                 text = crontab.read()

@@ -149,6 +149,8 @@ class Watcher:
         elif message.get("_PID") == "1":
             if message.get("UNIT", "").endswith(".timer") or text.startswith("Reloading"):
                 self._timers_due = 0.0
+            else:  # It may be about a new timer's first run.
+                self._read_timers()
             self._send(self._units.read(message))
         elif "_UID" in message and "_PID" in message:
             self._send(self._cron.read(message))
