@@ -97,6 +97,8 @@ async def test_a_link_dies_when_its_issuer_could_not_issue_it_again(site):
         link = await site.invite(by=await site.join("lead@example.com", "admin"))
         (await change()).raise_for_status()
         assert (await site.use(link)).status_code == 404
+        for shown in (await site.api.get(PERSON), (await site.people())[-1]):
+            assert (shown["status"], shown["link_expires_at"]) == ("expired", None)
         await site.admin.delete(lead)
         await site.admin.delete(PERSON)
     key = await site.server.make(role="admin")
@@ -107,6 +109,31 @@ async def test_a_link_dies_when_its_issuer_could_not_issue_it_again(site):
     link = await site.reset(by=await site.single_sign_on("root", "root"))
     await site.admin.patch(PERSON, json={"role": "editor"})
     assert (await site.use(link)).status_code == 204
+
+
+async def test_rotating_a_key_ends_the_links_that_it_made(site):
+    await site.join(EMAIL, "admin")
+    key = await site.server.make(role="admin")
+    link = await site.reset(by=site.server.client(key["key"]))
+    unrelated = await site.invite("a@example.com")
+    await site.api.ask("POST", f"{KEYS}/{key['id']}/rotate", json={"overlap": "0s"})
+    assert (await site.use(link, OTHER_PHRASE)).status_code == 404
+    assert (await site.sign_in()).status_code == 204
+    assert (await site.use(unrelated)).status_code == 204
+
+
+async def test_a_change_of_role_warns_of_keys_that_exceed_it(site):
+    browser = await site.join(EMAIL, "admin")
+    await make_key(browser, "laptop in Łódź")
+    await make_key(browser, "dashboard", role="viewer")
+    for role, namespace, expected in (
+        ("admin", "*", []),
+        ("editor", "default", ["laptop"]),
+        ("admin", "shop", ["laptop", "dashboard"]),
+    ):
+        response = await site.admin.patch(PERSON, json={"role": role, "namespaces": [namespace]})
+        warning = response.raise_for_status().headers.get("tocsin-warning", "")
+        assert [name for name in ("laptop", "dashboard") if name in warning] == expected
 
 
 async def test_a_link_without_an_issuer_dies_with_a_change_of_role(site):

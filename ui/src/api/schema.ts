@@ -8880,7 +8880,7 @@ export interface components {
             signed_in_at: string | null;
             /**
              * Status
-             * @description `expired`: the invitation was not used in time.
+             * @description `expired`: the invitation no longer works.
              * @enum {string}
              */
             status: "active" | "invited" | "expired";
@@ -8948,7 +8948,7 @@ export interface components {
             signed_in_at: string | null;
             /**
              * Status
-             * @description `expired`: the invitation was not used in time.
+             * @description `expired`: the invitation no longer works.
              * @enum {string}
              */
             status: "active" | "invited" | "expired";
@@ -9003,7 +9003,7 @@ export interface components {
             signed_in_at: string | null;
             /**
              * Status
-             * @description `expired`: the invitation was not used in time.
+             * @description `expired`: the invitation no longer works.
              * @enum {string}
              */
             status: "active" | "invited" | "expired";

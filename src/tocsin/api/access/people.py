@@ -14,6 +14,7 @@ from tocsin.api.http.body import read_json
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.schemas import Instant, page_schema
+from tocsin.api.http.warnings import quote_names, warn
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.instant import Millis, format_instant, format_optional
 from tocsin.services.access.people import PersonView, link_url
@@ -35,7 +36,7 @@ class PersonOut(TypedDict):
     sign_in: Literal["password", "sso"]
     status: Annotated[
         Literal["active", "invited", "expired"],
-        Field(description="`expired`: the invitation was not used in time."),
+        Field(description="`expired`: the invitation no longer works."),
     ]
     roles: Annotated[
         dict[str, RoleOut], Field(description="In the caller's namespaces; `*`: all others.")
@@ -124,7 +125,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     )
     @requires(Action.ADMIN, all_tags=True)
     async def set_person_role(ref: PersonRef, request: Request) -> Response:
-        view = await scoped(request).set_role(ref, await read_json(request, max_body))
+        view, keys = await scoped(request).set_role(ref, await read_json(request, max_body))
+        if keys:
+            names = quote_names([key.name for key in keys])
+            warn(request, f"keys that they made exceed the new role until you revoke them: {names}")
         return json_response(_person_json(view, context.now()))
 
     @app.post(

@@ -4,7 +4,7 @@ Routes reject unknown input, unless released clients rely on it being accepted. 
 """
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 
 from starlette.requests import Request
 from starlette.responses import Response
@@ -18,8 +18,16 @@ _WARNINGS = "tocsin.warnings"
 
 
 def warn(request: Request, *texts: str) -> None:
-    """Add warnings to the response. They must not contain client input."""
+    """Add warnings to the response. Client input must go through ``quote_names``."""
     request.scope.setdefault(_WARNINGS, []).extend(texts)
+
+
+def quote_names(names: Sequence[str]) -> str:
+    """List the first few names, in a form that is safe in a header."""
+    # JSON escapes whatever a header cannot hold.
+    listed = ", ".join(json.dumps(name[:MAX_NAME_LENGTH]) for name in names[:MAX_NAMED])
+    more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
+    return listed + more
 
 
 def ignore_fields(request: Request, names: Iterable[str]) -> set[str]:
@@ -33,9 +41,6 @@ def add_warning_header(request: Request, response: Response) -> None:
     """Put the request's warnings, if it has any, into the response."""
     warnings: list[str] = request.scope.get(_WARNINGS, [])
     if names := sorted(request.scope.get(_FIELDS, ())):
-        # JSON escapes whatever a header cannot hold.
-        listed = ", ".join(json.dumps(name[:MAX_NAME_LENGTH]) for name in names[:MAX_NAMED])
-        more = f" and {len(names) - MAX_NAMED} more" if len(names) > MAX_NAMED else ""
-        warnings = [f"ignored in the body: {listed}{more}", *warnings]
+        warnings = [f"ignored in the body: {quote_names(names)}", *warnings]
     if warnings:
         response.headers[HEADER] = "; ".join(warnings)

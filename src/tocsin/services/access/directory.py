@@ -1,12 +1,12 @@
 """The list of everybody who can sign in, with their roles and open sessions."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Protocol, TypeAlias
 
-from tocsin.domain.access.keys import Session
-from tocsin.domain.access.people import OWN_ISSUER, Person, person_id
-from tocsin.domain.access.permissions import Role
+from tocsin.domain.access.keys import KeyStatus, Session
+from tocsin.domain.access.people import OWN_ISSUER, Person, may_manage, person_id
+from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.access.sso_users import Identity, User
 from tocsin.domain.instant import Millis
 from tocsin.store.port import AccessStore, NodeReader
@@ -60,6 +60,36 @@ class Directory:
         """Describe a person, without sessions."""
         user = self.user_of(person)
         return DirectoryEntry(person=person, roles=user.roles if user else {})
+
+    async def find_valid_links(self, people: Sequence[Person], now: Millis) -> set[str]:
+        """Return the ids of those whose link works.
+
+        The issuer has seen the link, so it works only while they could issue it again.
+        """
+        pending = [
+            (person, person.link.issuer_id)
+            for person in people
+            if person.link and person.link.expires_at > now
+        ]
+        rights = await self._load_rights({issuer for _, issuer in pending if issuer}, now)
+        return {
+            person.id
+            for person, issuer in pending
+            if issuer is None
+            or (issuer in rights and may_manage(rights[issuer], person.user.roles))
+        }
+
+    async def _load_rights(self, ids: set[str], now: Millis) -> dict[str, Grant | User]:
+        """Return the rights of those of these keys and people that still have any."""
+        rights: dict[str, Grant | User] = {}
+        for key_id in ids:
+            if (key := await self.store.get_key(key_id)) and key.status(now) is KeyStatus.ACTIVE:
+                rights[key_id] = key.grant
+        if others := ids - rights.keys():
+            for entry in await self.list(now):
+                if entry.person.id in others and (user := self.user_of(entry.person)):
+                    rights[entry.person.id] = user
+        return rights
 
     async def list(self, now: Millis) -> list[DirectoryEntry]:
         """List everybody by name."""

@@ -5,8 +5,8 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 
 from tocsin.domain.access.audit import AuditEntry, AuditSubject
-from tocsin.domain.access.keys import KeyStatus, secret_hash
-from tocsin.domain.access.people import Person, may_manage, normalize_email
+from tocsin.domain.access.keys import secret_hash
+from tocsin.domain.access.people import Person, normalize_email
 from tocsin.domain.access.sso_users import User
 from tocsin.domain.errors import Conflict, InvalidInput, NotFound, RateLimitExceeded
 from tocsin.domain.formats import PEOPLE
@@ -113,25 +113,12 @@ class PasswordService:
     async def _find_by_link(self, token: str) -> Person:
         self.sessions.require_passwords()
         account = await self._store.find_account_by_link(secret_hash(token))
-        if account is None or not await self._has_valid_link(account):
-            raise NotFound("this link was used or is no longer valid; ask an admin for a new one")
+        if account is None or not await self._directory.find_valid_links([account], self._now()):
+            raise NotFound(
+                "this link was used or is no longer valid; sign in if you have set your password, "
+                "or ask an admin for a new link"
+            )
         return account
-
-    async def _has_valid_link(self, account: Person) -> bool:
-        """The issuer has seen the link, so it works only while they could issue it again."""
-        link, roles, now = account.link, account.user.roles, self._now()
-        if link is None or link.expires_at <= now:
-            return False
-        if link.issuer_id is None:
-            return True
-        if key := await self._store.get_key(link.issuer_id):
-            return key.status(now) is KeyStatus.ACTIVE and may_manage(key.grant, roles)
-        for entry in await self._directory.list(now):
-            if entry.person.id == link.issuer_id and (
-                issuer := self._directory.user_of(entry.person)
-            ):
-                return may_manage(issuer, roles)
-        return False
 
     async def _set_password(self, account: Person, password: str, client: ClientAddress) -> str:
         if normalize_email(password) == account.name:

@@ -47,6 +47,7 @@ class PersonView:
     """A person as one admin sees them."""
 
     person: Person
+    """Without a link that no longer works."""
     roles: Mapping[str, Role]
     """Only those in the admin's namespaces."""
     manageable: bool
@@ -80,12 +81,13 @@ class PeopleService(AuditedService[DirectoryStore]):
 
     async def list(self) -> Sequence[PersonView]:
         """List the people in the caller's namespaces, by name."""
-        return [self._view(entry) for entry in await self._list_visible()]
+        return await self._views(await self._list_visible())
 
     async def get(self, ref: str) -> tuple[PersonView, Sequence[ApiKey]]:
         """Return a person, and the active keys that they made."""
         entry = _only(await self._find(ref), ref)
-        return self._view(entry), await self._list_keys(entry)
+        [view] = await self._views([entry])
+        return view, await self._list_keys(entry)
 
     async def invite(self, data: object) -> tuple[PersonView, str]:
         """Create an account without a password; return it and the token of its link."""
@@ -117,10 +119,11 @@ class PeopleService(AuditedService[DirectoryStore]):
         if not await self._store.add_account(account, audit=audit):
             message = f"{email} already has an account; change its role, or reset it for a new link"
             raise Conflict(message, code="person_exists")
-        return self._view(self._directory.entry_of(account)), token
+        [view] = await self._views([self._directory.entry_of(account)])
+        return view, token
 
-    async def set_role(self, ref: str, data: object) -> PersonView:
-        """Change an account's role or namespaces, from its next request on."""
+    async def set_role(self, ref: str, data: object) -> tuple[PersonView, Sequence[ApiKey]]:
+        """Change an account's role or namespaces; return it, and its keys that now exceed it."""
         fields = validate_input(RoleIn, data)
         old = await self._find_account(ref, "their roles follow the rules in TOCSIN_OIDC_ROLES")
         account = replace(
@@ -130,7 +133,12 @@ class PeopleService(AuditedService[DirectoryStore]):
             # An issuer's rights are checked when the link is used. Without one, they cannot be.
             link=old.link if old.link and old.link.issuer_id else None,
         )
-        return await self._replace("person.update", old, account)
+        exceeding = [
+            key
+            for key in await self._list_keys(self._directory.entry_of(account))
+            if not account.user.grant_for(key.grant.namespace).covers(key.grant)
+        ]
+        return await self._replace("person.update", old, account), exceeding
 
     async def reset(self, ref: str) -> tuple[PersonView, str]:
         """Replace an account's link; return the account and the token."""
@@ -163,13 +171,21 @@ class PeopleService(AuditedService[DirectoryStore]):
     def _scope_in(self, namespace: str) -> CallerScope:
         return msgspec.structs.replace(self._scope, grant=grant_in(self._rights, namespace))
 
-    def _view(self, entry: DirectoryEntry) -> PersonView:
-        roles = {
-            name: role for name, role in entry.roles.items() if administers(self._rights, name)
-        }
-        return PersonView(
-            person=entry.person, roles=roles, manageable=may_manage(self._rights, entry.roles)
-        )
+    async def _views(self, entries: Sequence[DirectoryEntry]) -> Sequence[PersonView]:
+        people = [entry.person for entry in entries]
+        linked = await self._directory.find_valid_links(people, self._now())
+        return [
+            PersonView(
+                person=person if person.id in linked else replace(person, link=None),
+                roles={
+                    name: role
+                    for name, role in entry.roles.items()
+                    if administers(self._rights, name)
+                },
+                manageable=may_manage(self._rights, entry.roles),
+            )
+            for person, entry in zip(people, entries, strict=True)
+        ]
 
     async def _list_visible(self) -> Sequence[DirectoryEntry]:
         return [
@@ -246,7 +262,8 @@ class PeopleService(AuditedService[DirectoryStore]):
         audit = self._audit(action, account, old.user.roles, account.user.roles)
         if not await self._store.replace_account(account, audit=audit):
             raise _contention_error(account)
-        return self._view(self._directory.entry_of(account))
+        [view] = await self._views([self._directory.entry_of(account)])
+        return view
 
     def _audit(
         self, action: str, person: Person, before: Mapping[str, Role], after: Mapping[str, Role]

@@ -138,7 +138,7 @@ class AccessStore(AuditStore, KeyReader, Protocol):
 
         With ``if_other_admin``, another unrestricted, non-expiring key must exist, even under
         concurrent replacements. Returns whether the key was replaced. ``last_used_at`` is
-        unchanged.
+        unchanged. A new hash deletes the password links that the key has issued.
         """
 
     async def record_key_use(self, used: Mapping[str, Millis]) -> None:

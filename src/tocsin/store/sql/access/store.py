@@ -33,7 +33,7 @@ from tocsin.store.sql.access.audit import (
 )
 from tocsin.store.sql.access.misplaced_jobs import find_misplaced_jobs
 from tocsin.store.sql.access.rows import key_from_row, key_row
-from tocsin.store.sql.access.tables import ROTATED, api_keys, sessions
+from tocsin.store.sql.access.tables import ROTATED, api_keys, people, sessions
 from tocsin.store.sql.common.base import StoreBase, read_method, read_transaction, write_transaction
 from tocsin.store.sql.common.ids import is_id
 from tocsin.store.sql.common.transaction import Transaction
@@ -142,6 +142,10 @@ class SqlAccess(StoreBase, AccessStore):
         unchanged = update(api_keys).filter_by(id=key.id, hash=if_hash, revoked_at=None)
         if not tx.conn.execute(unchanged.values(row)).rowcount:
             return False
+        if key.hash != if_hash:
+            issued = update(people).filter_by(link_issuer_id=key.id)
+            no_link = dict.fromkeys(("link_hash", "link_expires_at", "link_issuer_id"))
+            tx.conn.execute(issued.values(**no_link, version=people.c.version + 1))
         write_audit(tx, audit, [key.grant.namespace])
         return True
 
