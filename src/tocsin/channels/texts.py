@@ -25,6 +25,7 @@ from tocsin.domain.executions.error_line import summary_line
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, parse_instant
 from tocsin.domain.schedule.zones import to_local_datetime
 from tocsin.domain.secrets.credential_patterns import mask_credentials
+from tocsin.domain.sources.names import source_of, source_tag
 
 MAX_NAME: Final = 80
 """Maximum length of a job's or monitor's name within a line."""
@@ -184,10 +185,11 @@ def _format_day(then: datetime, now: datetime) -> str:
 
 
 def format_subject_name(subject: Subject) -> str:
-    """Return the display name of a job or monitor, truncated to fit within a line."""
-    return truncate(
-        one_line(subject.display_name) or one_line(subject.name) or one_line(subject.id), MAX_NAME
-    )
+    """Return the display name of a job or monitor, and its source, truncated to fit a line."""
+    name = one_line(subject.display_name) or one_line(subject.name) or one_line(subject.id)
+    source = source_of(subject.name)
+    suffix = f" ({source})" if subject.title and source_tag(source) in subject.tags else ""
+    return truncate(name, MAX_NAME - len(suffix)) + suffix
 
 
 @lru_cache(maxsize=256)

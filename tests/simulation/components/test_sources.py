@@ -87,6 +87,18 @@ def test_a_silent_source_gives_one_alert_and_no_false_misses(store):
     simulate(story, store)
 
 
+def test_messages_name_the_source_because_environments_share_titles():
+    async def story(site):
+        Instance(site, "v1", "load")
+        await sleep(10)
+        await report(site, "load", "failed")
+        await sleep(2 * MINUTE)
+        headlines = [message["data"]["text"].partition(",")[0] for message in site.messages["ops"]]
+        assert headlines == ["Failed: load (shop)", "Recovered: load (shop)"]
+
+    simulate(story)
+
+
 def test_a_failure_alerts_during_a_silence_and_a_real_miss_after_it():
     async def story(site):
         source = Instance(site, "v1", "fails", "misses")
