@@ -41,6 +41,35 @@ def test_the_last_task_of_a_workflow_decides(site):
     site.wait_for_causes(BROKEN, HEALTHY)
 
 
+@exhaustive
+@pytest.mark.parametrize(
+    ("kind", "causes"),
+    [
+        ("beat", {"unawaited": "never awaited", "retries_quietly": "still busy"}),
+        ("apscheduler", {"unawaited": "never awaited"}),
+    ],
+)
+def test_returning_before_the_work_is_done_is_no_success(site, kind, causes):
+    def history(name):
+        return site.node.get(f"/monitors/shop.{name}/transitions")["items"]
+
+    site.start(kind, " ".join(causes))
+    wait_until(lambda: site.monitors().keys() == causes.keys(), "the inventory", poll=0.2)
+    wait_until(lambda: all(map(history, causes)), "results", poll=0.2)
+    assert [name for name in causes for each in history(name) if each["health"] == "up"] == []
+    site.wait_for_causes(causes, [])
+
+
+@exhaustive
+def test_an_attempt_that_ends_after_its_retry_leaves_no_run_open(site):
+    site.worker("--pool", "threads", "--concurrency", "4")
+    beat = site.schedule("beat", "outlasts_retry")
+    site.wait_for_runs("outlasts_retry", 3)
+    site.kill(beat)
+    wait_until(lambda: not site.monitors()["outlasts_retry"]["runs"], "all runs end", poll=0.2)
+    site.assert_no_alert()
+
+
 @pytest.fixture(scope="module", params=VERSIONS)
 def interpreter(request, tmp_path_factory):
     folder, (python, *packages) = tmp_path_factory.mktemp("application"), VERSIONS[request.param]

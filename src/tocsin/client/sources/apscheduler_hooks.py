@@ -2,6 +2,7 @@
 
 import time
 from datetime import datetime, timezone
+from inspect import iscoroutine
 from traceback import format_tb
 from typing import Any
 from weakref import WeakSet
@@ -12,7 +13,7 @@ from apscheduler.schedulers.base import STATE_RUNNING
 
 from .apscheduler_entries import assign_keys, build_job_entry, is_one_off
 from .inventory import Entry
-from .runs import Run, errors_logged
+from .runs import NEVER_AWAITED, Run, errors_logged
 from .source import Source
 
 
@@ -117,7 +118,9 @@ class APSchedulerHooks:
         )
         if run is None:
             return
-        if event.code == EVENT_JOB_EXECUTED:
+        if iscoroutine(event.retval):
+            run.fail(NEVER_AWAITED)
+        elif event.code == EVENT_JOB_EXECUTED:
             run.succeed()
         elif event.code == EVENT_JOB_MISSED:
             run.fail("The run was skipped, because it did not start within misfire_grace_time")

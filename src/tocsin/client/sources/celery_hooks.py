@@ -14,7 +14,7 @@ from . import celery_tracing
 from .celery_entries import entry_key, is_one_off, list_entries
 from .celery_marks import ENTRY_HEADER, Mark
 from .celery_tracing import Effects
-from .runs import Run, describe_error, errors_logged
+from .runs import NEVER_AWAITED, Run, describe_error, errors_logged
 from .source import Source
 
 UNLIMITED_RETRIES = 3
@@ -145,8 +145,19 @@ class CeleryHooks:
         run, effects = self._run(mark), Effects()
         fail = partial(self._fail, run, mark, request.task.name)
 
-        def succeed() -> None:
-            if mark.awaits:
+        def await_retry(error: BaseException | str, traceback: str = "") -> None:
+            retries = request.request_dict.get("retries") or 0
+            is_bounded = effects.has_retry_limit or retries < UNLIMITED_RETRIES
+            delay = effects.retry_delay if is_bounded else None
+            if not mark.part or (mark.awaits and delay):
+                run.fail(error, traceback, will_retry=True, delay=delay)
+
+        def finish() -> None:
+            if effects.retry_delay is not None:  # It passed `throw=False`, or caught `Retry`.
+                await_retry("The task requested a retry")
+            elif effects.has_returned_coroutine:
+                fail(NEVER_AWAITED)
+            elif mark.awaits:
                 run.succeed(effects.new_parts, effects.parts_delay)
 
         def on_accepted(*_: Any, **__: Any) -> None:
@@ -161,7 +172,7 @@ class CeleryHooks:
             has_failed, _value, runtime = result
             effects = getattr(runtime, "effects", effects)
             if not has_failed:  # Otherwise Celery calls `on_failure`.
-                succeed()
+                finish()
 
         def on_timeout(soft: bool, timeout: float) -> None:
             if not soft:
@@ -174,13 +185,9 @@ class CeleryHooks:
             if isinstance(error, Ignore) and effects.failure:
                 fail(effects.failure)
             elif isinstance(error, Ignore):
-                succeed()
+                finish()
             elif _will_retry(request.task, error):
-                retries = request.request_dict.get("retries") or 0
-                is_bounded = effects.has_retry_limit or retries < UNLIMITED_RETRIES
-                delay = effects.retry_delay if is_bounded else None
-                if not mark.part or (mark.awaits and delay):
-                    run.fail(error, traceback, will_retry=True, delay=delay)
+                await_retry(error, traceback)
             elif not isinstance(error, Terminated):  # `task_revoked` reports that.
                 fail(describe_error(error), traceback)
 

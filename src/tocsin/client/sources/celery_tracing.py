@@ -10,6 +10,7 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime
 from functools import wraps
+from inspect import iscoroutine
 from typing import Any
 
 from .celery_marks import ENTRY_HEADER, RUN_HEADER, Mark
@@ -24,6 +25,7 @@ class Effects:
     parts_delay: float | None = None
     retry_delay: float | None = None
     has_retry_limit: bool = False
+    has_returned_coroutine: bool = False
     failure: str | None = None
     """The cause, if the task has set its own state to ``FAILURE``."""
 
@@ -97,6 +99,7 @@ def trace(task: Any) -> None:
         finally:
             _attempt.reset(token)
         with errors_logged():
+            attempt.effects.has_returned_coroutine = iscoroutine(result.retval)
             runtime = Runtime(result.runtime or 0)
             runtime.effects = attempt.effects
             result = result._replace(runtime=runtime)

@@ -16,6 +16,8 @@ from ..errors import Invalid
 from ..log import log
 from .compatibility import older_report
 
+NEVER_AWAITED = "The function returned a coroutine that was never awaited, so its code did not run"
+
 
 def short_hash(text: str) -> str:
     """Return the hash that ends the name of a monitor whose key had to be changed."""

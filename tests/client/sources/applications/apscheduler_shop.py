@@ -25,6 +25,7 @@ JOBS = {
     "healthy": {"func": healthy, "id": None},
     "added": {"func": healthy},
     "fails": {"func": fails},
+    "unawaited": {"func": lambda: asyncio.sleep(0)},
     "killed": {"func": killed, "executor": "processes"},
     "misfires": {"func": healthy, "executor": "late", "misfire_grace_time": 1},
     "unserved": {"func": healthy, "executor": "full"},

@@ -2,6 +2,7 @@
 
 import os
 import sys
+import time
 from pathlib import Path
 
 import shop_tasks
@@ -39,6 +40,24 @@ def retries(self):
 @app.task(name="exhausted", autoretry_for=(OSError,), default_retry_delay=0.1, max_retries=1)
 def exhausted():
     raise OSError("still busy")
+
+
+@app.task(name="retries_quietly", bind=True, max_retries=1)
+def retries_quietly(self):
+    self.retry(exc=OSError("still busy"), countdown=0.5, throw=False)
+
+
+@app.task(name="outlasts_retry", bind=True)
+def outlasts_retry(self):
+    if not self.request.retries:
+        self.retry(countdown=0, throw=False)
+        time.sleep(1)
+        record("outlasts_retry")
+
+
+@app.task(name="unawaited", ignore_result=True)
+async def unawaited():
+    pass
 
 
 @app.task(name="ignored")
