@@ -37,7 +37,8 @@ VERSIONS = {
 
 
 def test_the_last_task_of_a_workflow_decides(site):
-    site.start("beat", " ".join([*BROKEN, *HEALTHY]))
+    # A monitor is `late` while its reports lag by more than an interval, as on a busy machine.
+    site.start("beat", " ".join([*BROKEN, *HEALTHY]), EVERY=10)
     site.wait_for_causes(BROKEN, HEALTHY)
 
 

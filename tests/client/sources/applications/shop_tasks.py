@@ -7,7 +7,7 @@ import time
 from pathlib import Path
 
 ENTRIES = os.environ.get("ENTRIES", "").split()
-EVERY = 2
+EVERY = int(os.environ.get("EVERY", "2"))
 WATCH = {"interval": float(os.environ.get("INTERVAL", "1")), "grace": os.environ.get("GRACE", "1m")}
 WATCH |= json.loads(os.environ.get("WATCH", "{}"))
 
