@@ -293,7 +293,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         script.append(route)
 
     page.route(re.compile(r"/assets/first-.*\.js"), hold)
-    of_data = "session|stats|cluster|jobs|executions|incidents|alerting|monitors"
+    of_data = "session|stats|cluster|jobs|executions|incidents|alerting|monitors|undone"
     wanted = re.compile(rf"/api/v1/({of_data})|/healthz|/readyz")
 
     def answered() -> set[str]:
@@ -313,6 +313,7 @@ def test_the_overview_fetches_little_and_in_parallel(visit: VisitFactory, node: 
         "/api/v1/executions",
         "/api/v1/incidents",
         "/api/v1/alerting",
+        "/api/v1/undone",
         "/api/v1/monitors:count",
         "/healthz",
         "/readyz",

@@ -114,7 +114,7 @@ def go(page: Page, wanted: Locator, *, most: int = 120) -> None:
     raise AssertionError(f"not reached by {most} times Tab: {wanted}")
 
 
-def test_from_a_new_job_to_its_retry_by_keys_alone(
+def test_from_a_new_job_to_its_repair_by_keys_alone(
     visit: VisitFactory, node: Tocsin, receiver: Receiver
 ) -> None:
     look = visit(reduced_motion="no-preference")
@@ -149,7 +149,7 @@ def test_from_a_new_job_to_its_retry_by_keys_alone(
     expect(page).to_have_url(re.compile("/jobs/walked$"))
     assert node.get("/jobs/walked")["schedule"]["every"] == "1d"
     for name in ("Run…", "Run now"):
-        go(page, page.get_by_role("button", name=name))
+        go(page, page.get_by_role("button", name=name, disabled=False))
         keys.press("Enter")
     # What the chart shows is said too.
     chart = page.get_by_role(
@@ -164,7 +164,7 @@ def test_from_a_new_job_to_its_retry_by_keys_alone(
     expect(page).to_have_url(re.compile("/executions/"))
     expect(page.get_by_role("heading", name="walked")).to_contain_text("Failed")
     for name in ("Repair…", "Repair 1 run"):
-        go(page, page.get_by_role("button", name=name))
+        go(page, page.get_by_role("button", name=name, disabled=False))
         keys.press("Enter")
     expect(page.get_by_role("dialog")).to_contain_text("left work undone")
     expect(page.get_by_role("button", name="Done")).to_be_focused()

@@ -2,6 +2,8 @@
 
 import re
 import shutil
+import sqlite3
+from contextlib import closing
 from datetime import UTC, datetime, timedelta
 
 import httpx
@@ -19,8 +21,10 @@ from tocsin.domain.instant import DAY
 LAST_NIGHT = datetime.now(UTC) - timedelta(hours=6)
 NIGHTS = [f"{LAST_NIGHT - timedelta(days=ago):%Y-%m-%d}" for ago in (2, 1, 0)]
 NIGHTLY = {"schedule": {"cron": f"0 {LAST_NIGHT.hour} * * *"}}
+THIS_MORNING = {"cron": "0 2 * * *", "timezone": f"Etc/GMT{datetime.now(UTC).hour - 12:+}"}
+"""In a zone where it is about noon."""
 ONCE = {"delivery": "at_most_once"}
-JARGON = re.compile("period|waived|uncertain|descendant|misfire|`", re.IGNORECASE)
+JARGON = re.compile("period|waived|uncertain|descendant|misfire|`|[0-9]T[0-9]", re.IGNORECASE)
 
 
 @pytest.fixture(scope="module")
@@ -60,9 +64,10 @@ def node(home, empty_database, define):
     shutil.copyfile(empty_database, node.database)
     failing = [define(name, **NIGHTLY, **ONCE) for name in ("bill", "dun", "hours", "fees")]
     others = [define("backup", "all", **NIGHTLY), define("pay", after=["hours"], **ONCE)]
-    create_in_the_past(node.database, DAY, [*failing, *others])
+    paid = [define("wages", schedule=THIS_MORNING), define("slips", after=["wages"])]
+    create_in_the_past(node.database, DAY, [*failing, *others, *paid])
     chain = [define("load", **NIGHTLY), define("report", after=["load"])]
-    create_in_the_past(node.database, 3 * DAY, chain)
+    create_in_the_past(node.database, 3 * DAY, [*chain, define("tax", **NIGHTLY)])
     with running(node):
         wait_until(lambda: len(node.get("/executions", state="failed")["items"]) == 5, "they fail")
         yield node
@@ -196,7 +201,7 @@ def test_closing_an_incident_offers_a_mark(look, node, done):
 
 
 def test_the_mark_of_a_monitor_names_and_starts_its_waiting_child(look, node, define, done):
-    soon = datetime.now(UTC) + timedelta(seconds=3)
+    soon = datetime.now(UTC) + timedelta(seconds=6)
     schedule = {"cron": f"{soon.second} {soon.minute} {soon.hour} * * *"}
     node.post("/monitors", {"name": "feed", "schedule": schedule})
     node.create([define("ingest", after=[{"monitor": "feed"}])])
@@ -211,3 +216,38 @@ def test_the_mark_of_a_monitor_names_and_starts_its_waiting_child(look, node, de
     expect(page.get_by_role("dialog")).to_contain_text("lets ingest start")
     submit(page, "Mark 1 run as done")
     wait_until(lambda: done.get("ingest") == [f"{soon:%Y-%m-%d}"], "it has run")
+
+
+def test_the_editor_skips_a_repeat_for_the_whole_chain(look, node, done):
+    wait_until(lambda: done.get("slips"), "today's work is done")
+    page = look.open("/jobs/wages/edit")
+    expect(page.get_by_label("Does each run matter?")).to_contain_text("as saved: yes")
+    page.get_by_text("Cron", exact=True).tap()
+    page.get_by_label("Cron expression").fill("0 22 * * *")
+    for button in ("Keep editing", "Save"):
+        page.get_by_role("button", name="Save changes").tap()
+        expect(page.get_by_label("Skip the run at")).to_be_checked()
+        assert_plain_dialog(look)
+        assert node.get("/jobs/wages")["version"] == 1
+        submit(page, button)
+    expect(page.get_by_test_id("skipped-run")).to_be_visible()
+    assert node.get("/jobs/slips")["skipped_fire_at"] == node.get("/jobs/wages")["skipped_fire_at"]
+    expect(page.get_by_role("alert").filter(has_text="Warning")).to_have_count(0)
+
+
+@pytest.mark.exhaustive  # The warning comes a minute after the outage.
+def test_the_warning_of_an_outage_leads_to_the_list_and_its_expired_count(look, node):
+    def find_warning():
+        incidents = node.get("/incidents")["items"]
+        return [found for found in incidents if found["subjects"][0]["name"] == "undone/outage"]
+
+    (incident,) = wait_until(find_warning, "it warns", timeout=180)
+    with closing(sqlite3.connect(node.database)) as database, database:
+        database.execute(
+            "INSERT INTO expired_undone_periods SELECT namespace, id, 7 FROM jobs WHERE name='tax'"
+        )
+    page = look.open(f"/incidents/{incident['number']}")
+    undone = page.get_by_role("region", name="Undone work")
+    expect(undone).to_contain_text(re.compile("Check.*7 older runs left this list"))
+    undone.get_by_role("button", name="Dismiss").tap()
+    expect(undone).not_to_contain_text("older runs")

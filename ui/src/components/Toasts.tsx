@@ -1,7 +1,7 @@
 import { Notifications, notifications } from "@mantine/notifications";
 import { useEffect } from "react";
 import { requestContext } from "../api/client";
-import { capitalize } from "../lib/text";
+import { formatWarning } from "../lib/text";
 
 /** Distance between the toasts and the edge of the window. */
 const MARGIN = 16;
@@ -25,13 +25,17 @@ function showWarning(text: string): void {
       <>
         {[...warnings].slice(0, MAX_WARNINGS_SHOWN).map((warning) => (
           <div key={warning} className="wrap">
-            {capitalize(warning)}
+            {formatWarning(warning)}
           </div>
         ))}
         {more > 0 && `and ${more} more`}
       </>
     ),
   });
+}
+
+export function closeWarnings(): void {
+  notifications.hide("warnings");
 }
 
 /** Shows toasts at the bottom right, or at the top while they would cover the keyboard focus. */

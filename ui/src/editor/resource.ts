@@ -6,6 +6,7 @@ import { readJob } from "../lib/definition";
 import { definitionFrom, type JobForm, jobToForm } from "../lib/form";
 import { refusalToDefine } from "../targets/permissions";
 import { defaultJobName } from "./defaultName";
+import { reviewEdit } from "./reviewEdit";
 
 export const JOB: Resource<JobForm, JobOut> = {
   noun: "job",
@@ -20,6 +21,7 @@ export const JOB: Resource<JobForm, JobOut> = {
   },
   replaces: (initial, form) => (initial.target.kind === form.target.kind ? [] : ["target"]),
   secrets: ["target.auth.password", "target.auth.token"],
+  review: reviewEdit,
   defaultName: defaultJobName,
   isPaused: (job) => job.status === "paused",
   // PUT would restart a job that has ended.

@@ -14,6 +14,13 @@ export interface Identified {
 /** A response, and its writable fields with exact numbers, including those that no form shows. */
 export type Stored<Out> = Out & { definition: Definition };
 
+/** Lets the user confirm an update. It resolves to `null` if they go back to the form. */
+export type Review<Out> = (
+  stored: Out,
+  body: Definition,
+  session: Session,
+) => Promise<{ afterSave?: (saved: Out) => Promise<void> } | null>;
+
 /** How to edit one kind of API resource. `F` is the form's state, `Out` the API's response. */
 export interface Resource<F, Out> {
   noun: string;
@@ -29,6 +36,7 @@ export interface Resource<F, Out> {
   fetch?: (ref: string, signal?: AbortSignal) => Promise<string>;
   /** Replaces the requests that create an item, and that update `base`. */
   write?: (body: Definition, base: Stored<Out> | null) => Promise<string>;
+  review?: Review<Out>;
   /** Omitted for a resource that can only be created. */
   toForm?: (stored: Stored<Out>) => F;
   /** Fields that this omits keep their stored values. It adds local errors to `typos`. */

@@ -144,7 +144,10 @@ export function useEditor<F, Out extends Identified>(
     setSaving(true);
     setProblem(null);
     try {
+      const review = stored ? await resource.review?.(stored, validated(), session) : undefined;
+      if (review === null) return false;
       const { saved, merged } = await write(resolution);
+      await review?.afterSave?.(saved);
       finish();
       if (stored) latest.current = saved;
       setState(stored ? initialState(options, saved) : { ...state, initial: form, restored: null });

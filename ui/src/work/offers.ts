@@ -1,3 +1,4 @@
+import { closeWarnings } from "../components/Toasts";
 import { fetchSummary } from "../periods/queries";
 import { openWorkDialog } from "./dialog";
 import { listUndone, type Named, previewMark, type Subject } from "./requests";
@@ -19,7 +20,9 @@ export async function offerRepair(resumed: readonly Named[]): Promise<void> {
     async ({ id }) => (await listUndone({ job: id, limit: 1 })).total > 0,
   );
   const reason = "Resuming does not start the work that is still undone.";
-  if (jobs.length > 0) openWorkDialog({ action: "repair", jobs, reason });
+  if (jobs.length === 0) return;
+  closeWarnings(); // They say the same, and would cover the dialog on a phone.
+  openWorkDialog({ action: "repair", jobs, reason });
 }
 
 /** Opens Mark if the subjects of a closed incident have work that is listed or awaited. */
