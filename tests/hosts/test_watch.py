@@ -113,7 +113,9 @@ def test_failures_and_a_stopped_cron_alert_but_no_deployment_or_reboot(
     assert (PASSWORD.encode() in stored, b"no space" in stored) == (False, True)
 
     host.run("systemctl stop cron")
-    wait_until(lambda: {"root.sync", "root.guarded"} <= alerted(server), "a miss", 240, poll=3)
+    wait_until(
+        lambda: {"root.sync", "root.guarded"} <= alerted(server), "a miss", timeout=240, poll=3
+    )
     assert server.get("/sources/db-1")["error"] == "cron is not running"
     host.run(UNDO)
     assert host.read("/etc/default/cron") == defaults
