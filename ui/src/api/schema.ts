@@ -7869,6 +7869,11 @@ export interface components {
             misses: number;
             /** Name */
             name: string;
+            /**
+             * No Result
+             * @description Why the last run has left it `unknown`.
+             */
+            no_result: string | null;
             /** Outage After */
             outage_after: string | null;
             /** Outage Wait */
@@ -9881,9 +9886,10 @@ export interface components {
             run?: string | null;
             /**
              * Status
+             * @description `ended` and `skipped` end a run without a result.
              * @enum {string}
              */
-            status: "started" | "succeeded" | "failed" | "heartbeat" | "log";
+            status: "started" | "succeeded" | "failed" | "heartbeat" | "log" | "ended" | "skipped";
             /**
              * Will Retry
              * @description The failed attempt is no result: it is logged, and its run goes on.
@@ -10093,7 +10099,7 @@ export interface components {
              * Status
              * @enum {string}
              */
-            status: "started" | "succeeded" | "failed" | "heartbeat" | "log";
+            status: "started" | "succeeded" | "failed" | "heartbeat" | "log" | "ended" | "skipped";
             /**
              * Told At
              * @description When it happened, by the sender's clock.

@@ -1,5 +1,12 @@
 import { Button, Loader } from "@mantine/core";
-import { IconCheck, IconLoader2, IconMinus, IconNote, IconQuestionMark, IconX } from "@tabler/icons-react";
+import {
+  IconCheck,
+  IconLoader2,
+  IconMinus,
+  IconNote,
+  IconQuestionMark,
+  IconX,
+} from "@tabler/icons-react";
 import { useQuery } from "@tanstack/react-query";
 import { Fragment, type ReactNode, useId, useState } from "react";
 import { bandsQuery } from "../api/queries";
