@@ -34,6 +34,11 @@ class AgedOperations(Operations):
         aged = (name for start, name in WITH_HISTORY.items() if path.startswith(start))
         return next(aged, None) or super().choose_name(path)
 
+    def example(self, method, path, name):
+        """The job had another schedule in the example's range."""
+        is_backfill = path.endswith(("/backfills", "/backfills:preview"))
+        return super().example(method, path, name) | ({"all": True} if is_backfill else {})
+
 
 async def measure_operations(api):
     operations = await AgedOperations(api, await api.get("/api/openapi.json")).open()
