@@ -15,7 +15,7 @@ _WHERE = "under Undone work on the overview, or with `tocsin undone`"
 def dropped_work_problem(namespace: str, now: Millis) -> Problem:
     """Describe an outage that has put periods of a namespace on the list."""
     return WORK_DROPPED.problem(
-        "outage",
+        "work",
         namespace=namespace,
         cause="Some scheduled runs did not start, because Tocsin was down, overloaded or restored "
         "from a backup",
