@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tocsin.domain.duration import format_duration
-from tocsin.importers.commands.service_start import build_condition_checks, build_start_script
+from tocsin.importers.commands.timer_conditions import build_condition_checks, build_start_script
 from tocsin.importers.commands.unit_commands import (
     convert_commands,
     expand_specifiers,
