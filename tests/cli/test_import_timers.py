@@ -74,7 +74,7 @@ def test_an_empty_assignment_resets_what_it_resets_in_systemd(move):
     timer = "OnCalendar=daily\nOnBootSec=\nOnUnitActiveSec=1h\nConditionHost=a\nConditionUser="
     result = move(units("ExecStart=/opt/sync\nRequires=db.service\nRequires=", timer))
     assert (result.jobs[0]["schedule"], result.jobs[0].get("status")) == ({"every": "1h"}, None)
-    assert "ConditionHost" not in result.commands["sync"]["script"]
+    assert result.commands["sync"] == {"unit": "sync.service", "user": "root"}
     assert "does not apply Requires" in result.text
 
 

@@ -10,6 +10,7 @@ from tests.cli.importing import convert_fixture, move_fixture, runner_file_fixtu
 from tests.hosts.guide import job_statuses, set_up_runner, trigger
 from tests.manual.pages import section, shell_commands
 from tests.support.process import wait_until
+from tocsin.api.site.single_file import build_single_file
 from tocsin.cli.files.unit_files import read_timer_files
 
 ETC, RUN, LIB = (f"/{top}/systemd/system" for top in ("etc", "run", "usr/lib"))
@@ -106,7 +107,11 @@ def keep(host, move, capfd):
             host.write(f"{folder}/work.{kind}", text)
         printed = "".join(f"# {folder}/work.{kind}\n{text}" for kind, text in files.items())
         capfd.readouterr()  # The import must find only its own output there.
-        host.write("/opt/job", move(printed, "--keep-services").commands["work"]["script"])
+        command = move(printed, "--keep-services").commands["work"]
+        arguments = ("--user" if command.get("user_unit") else "--system", command["unit"])
+        code = f"from tocsin.standalone.runner.unit_start import *; exit(start_unit{arguments})"
+        host.write("/opt/tocsin.pyz", build_single_file("0"))
+        host.write("/opt/job", f'PYTHONPATH=/opt/tocsin.pyz exec python3 -c "{code}"')
 
     return keep_service
 

@@ -13,9 +13,11 @@ RUN_PROPERTIES = (
 )
 
 
-def show_units(names: Collection[str], properties: str) -> dict[str, dict[str, str]]:
+def show_units(
+    names: Collection[str], properties: str, scope: str = "--system"
+) -> dict[str, dict[str, str]]:
     """Return the properties of units, by name. A repeated property has one line for each value."""
-    command = ("systemctl", "show", "--all", f"--property=Id,{properties}", "--", *names)
+    command = ("systemctl", scope, "show", "--all", f"--property=Id,{properties}", "--", *names)
     units = {}
     for block in run_program(*command).split("\n\n") if names else ():
         unit = dict.fromkeys(["Id", *properties.split(",")], "")
@@ -30,9 +32,14 @@ def has_ended(service: Mapping[str, str]) -> bool:
     return service["ActiveState"] in {"inactive", "failed"} or service["SubState"] == "exited"
 
 
+def was_killed(service: Mapping[str, str]) -> bool:
+    """Whether a signal ended a service's main process."""
+    return service["ExecMainCode"] in {"2", "3"}
+
+
 def find_failure(service: Mapping[str, str]) -> str:
     """Return why a service's last run failed. To systemd, death by TERM can be a success."""
-    is_killed = service["ExecMainCode"] in {"2", "3"}
+    is_killed = was_killed(service)
     allows_signals = re.search("[A-Z]", service["SuccessExitStatus"])
     if service["Result"] in {"success", "exec-condition"} and (allows_signals or not is_killed):
         return ""

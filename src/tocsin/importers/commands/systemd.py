@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tocsin.domain.duration import format_duration
-from tocsin.importers.commands.timer_conditions import build_condition_checks, build_start_script
+from tocsin.importers.commands.timer_conditions import build_condition_checks, list_conditions
 from tocsin.importers.commands.unit_commands import (
     convert_commands,
     expand_specifiers,
@@ -106,7 +106,10 @@ def _add_job(
     if jitter := parse_timespan(get_last_value(timer, "RandomizedDelaySec") or "0"):
         schedule["jitter"] = format_duration(jitter)
     command, timeout, comment = _build_command(unit, service, options, is_user_unit=is_user_unit)
-    if checks := build_condition_checks(timer, unit_specifiers(f"{stem}.timer")):
+    conditions = list_conditions(timer, unit_specifiers(f"{stem}.timer"))
+    if "unit" in command:
+        command["conditions"] = conditions
+    elif checks := build_condition_checks(conditions):
         script = command.get("script") or f"exec {shlex.join(command.pop('argv'))}"
         command["script"] = "\n".join([*checks, script])
     ignored = [key for key in timer if _ADVISORY_IN_TIMER.fullmatch(key)]
@@ -172,7 +175,7 @@ def _build_command(
         except Untranslatable as error:
             cause = f", because {error}"
     return (
-        {"script": build_start_script(unit, is_user_unit=is_user_unit), "user": owner},
+        {"unit": unit, "user_unit": is_user_unit, "user": owner},
         None,
         f"it starts {unit}{cause}; keep the service, and disable only the timer",
     )

@@ -28,6 +28,8 @@ TARGET_KEYS = (
 )
 """The fields of a job and of its target that a command may set. The server validates them."""
 
+_NOT_FOR_UNITS = {"shell", "directory", "stdin", "env", "allow_args", "allow_env", "allow_stdin"}
+
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,127}")
 _UNITS = {"d": 86_400, "h": 3_600, "m": 60, "s": 1, "ms": 0.001}
 _DURATION_PART = r"(\d{1,9}(?:\.\d+)?)(ms|[dhms])"
@@ -56,6 +58,9 @@ class Command(NamedTuple):
     allow_args: tuple[re.Pattern[str], ...] = ()
     allow_env: tuple[str, ...] = ()
     allow_stdin: bool = False
+    unit: str | None = None
+    user_unit: bool = False
+    conditions: tuple[str, ...] = ()
     pam: str | None = None
     mail_to: str | None = None
     job: dict[str, Any] = {}  # noqa: RUF012  # never changed
@@ -130,8 +135,12 @@ def _parse_command(name: str, table: Any) -> Command:
     }
     if "schedule" in job:
         job["schedule"] = _parse_field(f"{location}.schedule", _parse_schedule, job["schedule"])
-    if ("script" in table) == ("argv" in table):
-        raise ConfigError(f"{location}: needs either script or argv")
+    if len(table.keys() & {"script", "argv", "unit"}) != 1:
+        raise ConfigError(f"{location}: needs either script or argv, or else unit")
+    for key in table.keys() & (_NOT_FOR_UNITS if "unit" in table else {"user_unit", "conditions"}):
+        raise ConfigError(
+            f"{location}.{key}: has no effect with{'out' * ('unit' not in table)} unit"
+        )
     if "shell" in table and "argv" in table:
         raise ConfigError(f"{location}.shell: applies only to script; argv runs without a shell")
     command = Command(
@@ -226,6 +235,18 @@ def _parse_argv(value: Any) -> tuple[str, ...]:
     return tuple(value)
 
 
+def _parse_unit(value: Any) -> Any:
+    is_name = re.fullmatch(r"\w[\w:.@\\-]*\.service", _parse_string(value))
+    _require(is_name, 'the name of a service, such as "backup.service"')
+    return value
+
+
+def _parse_conditions(value: Any) -> tuple[str, ...]:
+    valid = all(text.startswith(("Condition", "Assert")) for text in _parse_strings(value))
+    _require(valid, 'a list such as ["ConditionACPower=true"]')
+    return tuple(value)
+
+
 def _parse_directory(value: Any) -> Any:
     _require(
         f"{_parse_string(value)}/".startswith(("/", "~/")),
@@ -286,6 +307,9 @@ _PARSERS: dict[str, Callable[[Any], Any]] = {
     "allow_args": _parse_patterns,
     "allow_env": _parse_strings,
     "allow_stdin": _parse_bool,
+    "unit": _parse_unit,
+    "user_unit": _parse_bool,
+    "conditions": _parse_conditions,
     "pam": _parse_string,
     "mail_to": _parse_string,
 }

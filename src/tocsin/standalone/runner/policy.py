@@ -57,6 +57,8 @@ class ProcessSpec(NamedTuple):
     """The values of the variables that the file marks as secret."""
     pam: str | None = None
     mail_to: str | None = None
+    is_unit: bool = False
+    """Whether ``argv`` has the arguments of ``start_unit``, after the program that it needs."""
 
 
 class Policy:
@@ -122,6 +124,9 @@ class Policy:
         secret_env = command.secret_env + self.files.config.secret_env
         known = {**read_cron_session(0).environment, **env} if command.pam and secret_env else env
         argv = command.argv or (command.shell, "-c", command.script or "", script_name)
+        if command.unit:
+            scope = "--user" if command.user_unit else "--system"
+            argv = ("systemctl", scope, command.unit, *command.conditions)
         return ProcessSpec(
             argv=[*argv, *(run.get("args") or ())],
             env=env,
@@ -134,6 +139,7 @@ class Policy:
             keep_background=command.keep_background,
             secrets=[known[name] for name in secret_env if name in known],
             pam=command.pam,
+            is_unit=bool(command.unit),
             mail_to=command.mail_to,
         )
 

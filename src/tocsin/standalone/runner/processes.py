@@ -14,6 +14,7 @@ from typing import NamedTuple, NoReturn
 
 from tocsin.standalone.runner.pam import open_session
 from tocsin.standalone.runner.policy import RUN_VARIABLE, Account, NotStarted, ProcessSpec
+from tocsin.standalone.runner.unit_start import start_unit
 
 _READ_SIZE = 65_536
 
@@ -23,7 +24,7 @@ _PR_SET_CHILD_SUBREAPER = 36
 _IGNORED_SIGNALS = [n for n in signal.valid_signals() if signal.getsignal(n) is signal.SIG_IGN]
 """Signals that Python or the runner's parent ignores. A command would inherit that setting."""
 
-_REHEARSAL = marshal.dumps((["/"], {"PATH": "/"}, ("", "", 0, 0, None), ".", False, None))
+_REHEARSAL = marshal.dumps((["/"], {"PATH": "/"}, ("", "", 0, 0, None), ".", False, None, False))
 """A request that changes nothing and fails at its last step, since a directory cannot be executed.
 
 A forked process copies each page of memory on first use, which takes longer than the work itself.
@@ -86,7 +87,9 @@ class Launcher:
     def start(self, spec: ProcessSpec) -> None:
         """Start the command; raise ``NotStarted`` or ``OSError`` if that fails."""
         account, has_input = tuple(spec.account), bool(spec.stdin)
-        request = marshal.dumps((spec.argv, spec.env, account, spec.directory, has_input, spec.pam))
+        request = marshal.dumps(
+            (spec.argv, spec.env, account, spec.directory, has_input, spec.pam, spec.is_unit)
+        )
         while request:
             request = request[os.write(self._request, request) :]
         os.close(self._request)
@@ -126,7 +129,7 @@ def _execute(request: bytes, stdin: int) -> str:
     """Replace this process with the requested command, or return why that failed."""
     step = "cannot start"
     try:
-        words, variables, identity, directory, has_input, pam = marshal.loads(request)  # noqa: S302
+        words, variables, identity, directory, has_input, pam, is_unit = marshal.loads(request)  # noqa: S302
         account = Account(*identity)
         if has_input:
             os.dup2(stdin, 0)
@@ -145,9 +148,22 @@ def _execute(request: bytes, stdin: int) -> str:
         # As UTF-8, whatever the runner's locale is.
         argv = [word.encode() for word in words]
         env |= {name.encode(): value.encode() for name, value in variables.items()}
+        if is_unit:
+            _become_unit_starter(words[1:], env)
         os.execvpe(argv[0], argv, env)  # noqa: S606
     except (OSError, ValueError) as error:
         return _describe_failure(step, error)
+
+
+def _become_unit_starter(arguments: list[str], env: dict[bytes, bytes]) -> NoReturn:
+    """Drop what ``exec`` would drop. The command's user may be unable to read this program."""
+    signal.set_wakeup_fd(-1)
+    for number in (signal.SIGTERM, signal.SIGINT, signal.SIGHUP, signal.SIGCHLD):
+        signal.signal(number, signal.SIG_DFL)
+    close_descriptors(keep=2)
+    os.environb.clear()
+    os.environb.update(env)
+    os._exit(start_unit(*arguments))
 
 
 def _describe_failure(step: str, error: Exception) -> str:
