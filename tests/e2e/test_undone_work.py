@@ -118,10 +118,16 @@ def test_a_day_is_billed_once_whatever_extra_runs_fail(look, node, failures, don
     finish_repair(page, 1)
     assert (done["bill"], listed(node, "bill")) == (NIGHTS[2:], [])
 
+    selected = look.open("/jobs/bill").get_by_role("region", name="Selected period")
+    expect(selected).to_contain_text("A run succeeded")
+    expect(page.get_by_role("button", name="Repair")).to_have_count(0)
+
     failures["bill"] = 1
     trigger(node, "bill")
     look.navigate("/executions?job=bill").get_by_role("button", name="Repair failed jobs").tap()
     expect(page.get_by_role("button", name="Select what to repair")).to_be_disabled()
+    expect(page.get_by_role("dialog")).to_contain_text("may do that work twice")
+    assert_plain_dialog(look)
 
 
 def test_nothing_is_preselected_after_a_successful_extra_run(look, node, done):

@@ -5807,6 +5807,11 @@ export interface components {
              */
             executions: components["schemas"]["PeriodRunOut"][];
             /**
+             * Extra
+             * @description Whether it is a scheduled job's plain trigger.
+             */
+            extra: boolean;
+            /**
              * Fire Time
              * Format: date-time
              * @example 2026-12-24T18:00:00Z
@@ -6730,6 +6735,11 @@ export interface components {
              * @description The newest 20.
              */
             executions: components["schemas"]["PeriodRunOut"][];
+            /**
+             * Extra
+             * @description Whether it is a scheduled job's plain trigger.
+             */
+            extra: boolean;
             /**
              * Fire Time
              * Format: date-time

@@ -8,7 +8,7 @@ import { formatParams } from "../lib/runs";
 import { count } from "../lib/text";
 import { WorkButton } from "../work/WorkButton";
 import { PeriodBadge } from "./PeriodBadge";
-import { canMark, canRunPeriod, formatPeriod, needsAttention } from "./states";
+import { canMark, canRunPeriod, describePeriod, formatPeriod, needsAttention } from "./states";
 
 /** The selected cell of the grid: its state, the reason, and links to its runs. */
 export function PeriodDetails({
@@ -40,7 +40,7 @@ export function PeriodDetails({
               {cell.params && <span className="dim wrap">{formatParams(cell)}</span>}
             </div>
             <div className="wrap">
-              {cell.description}
+              {describePeriod(cell)}
               {cell.mark && (
                 <span className="dim">
                   {" "}

@@ -55,6 +55,13 @@ describe("the selection", () => {
     expect(initialPosition(gridOf(done, done), "job")).toEqual({ row: 1, column: 1 });
   });
 
+  it("does not start at an extra run, unless there is nothing else", () => {
+    const extra = { status: "not_done", extra: true } as const;
+    for (const status of ["done", "not_done"] as const)
+      expect(initialPosition(gridOf({ status }, extra, extra), "job").column).toBe(0);
+    expect(initialPosition(gridOf(extra, extra), "job").column).toBe(1);
+  });
+
   it("moves by key, and stops at the edges", () => {
     const move = (key: string) => movePosition({ row: 0, column: 5 }, key, { row: 2, column: 5 });
     expect(["ArrowLeft", "ArrowRight", "ArrowUp", "PageDown", "Home", "Tab"].map(move)).toEqual([

@@ -14,7 +14,8 @@ export function columnKey(column: GridColumnOut): string {
 
 /**
  * The cell that is selected at first: the job's newest period that needs attention, or else that of
- * the first row that has one, or else the job's newest.
+ * the first row that has one, or else the job's newest. Extra runs come last, because their
+ * repair could repeat scheduled work.
  */
 export function initialPosition({ rows, columns }: GridOut, jobId: string): Position {
   const own = Math.max(
@@ -22,10 +23,12 @@ export function initialPosition({ rows, columns }: GridOut, jobId: string): Posi
     rows.findIndex(({ id }) => id === jobId),
   );
   for (const row of [own, ...rows.keys()]) {
-    const column = rows[row]?.cells.findLastIndex((cell) => cell && needsAttention(cell)) ?? -1;
+    const column =
+      rows[row]?.cells.findLastIndex((cell) => cell && !cell.extra && needsAttention(cell)) ?? -1;
     if (column >= 0) return { row, column };
   }
-  return { row: own, column: columns.length - 1 };
+  const newest = columns.findLastIndex((_, column) => !rows[own]?.cells[column]?.extra);
+  return { row: own, column: newest >= 0 ? newest : columns.length - 1 };
 }
 
 /** Whether the grid shows that these jobs have done or marked all periods from `first` to `last`. */

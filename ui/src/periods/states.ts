@@ -20,6 +20,12 @@ export function needsAttention({ status, reason }: JobPeriodOut): boolean {
   return status === "not_done" || status === "check" || reason === "blocked";
 }
 
+/** Why a period has its status, with a warning if its repair could repeat work. */
+export function describePeriod(period: JobPeriodOut): string {
+  if (!period.extra || !needsAttention(period)) return period.description;
+  return `${period.description} This run was in addition to the scheduled ones, so repairing it may do that work twice.`;
+}
+
 /** Whether a period has neither succeeded nor a call in progress. */
 export function canMark(period: JobPeriodOut): boolean {
   const isRunning = period.executions.some((run) => run.state === "claimed");

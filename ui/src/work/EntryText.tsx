@@ -1,6 +1,6 @@
 import { formatParams } from "../lib/runs";
 import { PeriodBadge } from "../periods/PeriodBadge";
-import { formatPeriod } from "../periods/states";
+import { describePeriod, formatPeriod } from "../periods/states";
 import type { Entry } from "./entries";
 import "./work.css";
 
@@ -13,7 +13,7 @@ export function EntryText({ entry: { period, timezone } }: { entry: Entry }) {
       {!isNext && <PeriodBadge status={period.status} />}{" "}
       <span className="dim wrap">
         {period.trigger_id && "Started on demand. "}
-        {period.description} {formatParams(period)}
+        {describePeriod(period)} {formatParams(period)}
       </span>
     </span>
   );

@@ -15,7 +15,7 @@ from tocsin.domain.monitors.model import Monitor
 from tocsin.domain.periods.descriptions import describe_period
 from tocsin.domain.periods.grid import Cell, Grid, Row
 from tocsin.domain.periods.state import Cause, Period, PeriodState, Status
-from tocsin.domain.periods.tracking import Entry
+from tocsin.domain.periods.tracking import Entry, find_recorded_extra
 from tocsin.domain.schedule.nominal_times import nominal_time
 from tocsin.services.common.local_times import FORMS
 from tocsin.services.periods.service import WorkSummary
@@ -82,6 +82,7 @@ class JobPeriodOut(TypedDict):
         Field(description="The execution of the trigger that began it, here or in a parent."),
     ]
     custom: Annotated[bool, Field(description="Whether it has its own body or parameters.")]
+    extra: Annotated[bool, Field(description="Whether it is a scheduled job's plain trigger.")]
     params: Annotated[dict[str, str] | None, Field(description="Those of a custom period.")]
     status: Annotated[Status, Field(description="What `state` and `reason` mean for a person.")]
     mark: PeriodMarkOut | None
@@ -183,6 +184,7 @@ def period_json(subject: Job | Monitor, period: Period) -> JobPeriodOut:
         "nominal_time": format_instant(nominal or key.time),
         "trigger_id": key.trigger_id or None,
         "custom": is_custom,
+        "extra": bool(find_recorded_extra(period)),
         "params": (first.context or NO_CONTEXT).params if first and is_custom else None,
         "status": period.status,
         "mark": None

@@ -88,15 +88,21 @@ def select_entries(reader: PeriodReader, job: Job, periods: Sequence[Period]) ->
     return [period for period in undone if period.state is PeriodState.UNCERTAIN]
 
 
-def is_extra(reader: PeriodReader, job: Job, period: Period) -> bool:
-    """Whether a period is a scheduled job's trigger without a date, custom inputs or a delivery."""
+def find_recorded_extra(period: Period) -> bool | None:
+    """Whether a period is an extra run, or ``None`` if its first run does not say."""
     if not (period.key.trigger_id and period.runs):
         return False
     first = period.runs[-1]
     if find_window(first):  # No scheduled run does the work of that window again.
         return False
-    if (recorded := (first.context or NO_CONTEXT).extra) is not None:
+    return (first.context or NO_CONTEXT).extra
+
+
+def is_extra(reader: PeriodReader, job: Job, period: Period) -> bool:
+    """Whether a period is a scheduled job's trigger without a date, custom inputs or a delivery."""
+    if (recorded := find_recorded_extra(period)) is not None:
         return recorded
+    first = period.runs[-1]
     if first.is_custom or first.trigger is not TriggerKind.MANUAL:
         return False
     schedule = find_schedule_at(job, reader.list_past_schedules(job), first.fire_time)
