@@ -30,6 +30,7 @@ const MONITOR_READ_ONLY: Record<Exclude<keyof MonitorOut, keyof MonitorIn>, true
   ignored_fields: true,
   source: true,
   entry: true,
+  no_result: true,
   warning: true,
 };
 
