@@ -60,7 +60,7 @@ export function describeReason(reason: string | null): string {
 /** A short label for a reason, for use in lists. */
 export function reasonLabel(reason: string): string {
   const known: Record<Reason, string> = {
-    misfire: "misfire",
+    misfire: "too late",
     overlap: "still running",
     queue_full: "queue full",
     paused: "job paused",
@@ -125,7 +125,7 @@ export function triggerLabel({ trigger, repair }: { trigger: string; repair?: bo
   if (repair) return "Repair";
   const known: Record<TriggerKind, string> = {
     schedule: "Schedule",
-    manual: "Manual",
+    manual: "On request",
     retry: "Retry",
     backfill: "Backfill",
   };

@@ -38,7 +38,7 @@ it("counts components apart from monitors", () => {
   const runner = subject("runner db-1", { kind: "component", trouble: "unavailable" });
   expect(headline([incident([runner])])).toBe("runner db-1 needs action");
   expect(headline([incident([runner, subject("a")])])).toBe(
-    "1 monitor is down, 1 component needs attention",
+    "1 monitor is down, 1 problem needs attention",
   );
 });
 

@@ -61,7 +61,7 @@ export function problemsHeadline({ subjects, more }: Problems, truncated: boolea
   const parts = [
     jobs && count(jobs, "job is failing", "jobs are failing"),
     monitors && count(monitors, "monitor is down", "monitors are down"),
-    components && count(components, "component needs attention", "components need attention"),
+    components && count(components, "problem needs attention", "problems need attention"),
   ];
   return prefix + parts.filter(Boolean).join(", ");
 }
