@@ -40,7 +40,7 @@ async def test_a_time_that_the_overlap_policy_drops_is_skipped(site):
     assert (await site.undone(), await site.incidents()) == ([], [])
 
 
-@pytest.mark.parametrize("remedy", ["repair", "press_repair"])
+@pytest.mark.parametrize("remedy", ["repair", "press_repair", "retry_all", "retry_incident"])
 @story
 async def test_a_day_is_billed_once_after_failed_triggers(site, remedy):
     await site.add_job("bill", NIGHTLY, **ONCE)
@@ -49,7 +49,8 @@ async def test_a_day_is_billed_once_after_failed_triggers(site, remedy):
     for _ in range(2):
         await site.trigger("bill")
     assert await site.undone() == [("bill", "01-12", "not_done")]
-    await getattr(site, remedy)("bill")
+    await getattr(site, remedy)(*["bill"] * ("repair" in remedy))
+    await site.retry_all()
     assert (site.days("bill"), await site.undone(), await site.down()) == ([12], [], {})
 
 

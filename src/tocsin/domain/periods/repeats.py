@@ -12,12 +12,14 @@ from tocsin.domain.executions.run_context import (
     update_context,
     with_nominal_time,
 )
-from tocsin.domain.executions.since_windows import find_window, window_includes
-from tocsin.domain.jobs.model import Job
+from tocsin.domain.executions.since_windows import find_time_before, find_window, window_includes
+from tocsin.domain.jobs.model import Job, Track
 from tocsin.domain.periods.identity import PeriodKey
 from tocsin.domain.periods.reader import PeriodReader
 from tocsin.domain.periods.reruns import Consent, find_objection
-from tocsin.domain.periods.state import Cause, Period
+from tocsin.domain.periods.starts import find_schedule_at
+from tocsin.domain.periods.state import Cause, Period, has_failed
+from tocsin.domain.periods.tracking import find_track, is_extra
 
 _NOT_MISSED = frozenset(
     {
@@ -62,6 +64,28 @@ def find_repeats(
             Repeat(newest[key], period) for key, period in reader.load_periods(job, newest).items()
         ]
     return sorted(found, key=lambda repeat: (repeat.period.key, repeat.execution.job_id))
+
+
+def omit_further_tries(
+    reader: PeriodReader, repeats: Sequence[Repeat], jobs: Mapping[str, Job]
+) -> list[Repeat]:
+    """Leave out the extra runs that only tried a failed period of a tracked job again."""
+
+    def is_further_try(job: Job, period: Period) -> bool:
+        if not is_extra(reader, job, period) or find_track(reader, job) is Track.LATEST:
+            return False
+        triggered_at = period.key.time
+        schedule = find_schedule_at(job, reader.list_past_schedules(job), triggered_at)
+        key = PeriodKey(find_time_before(schedule, triggered_at) or 0)
+        runs = reader.load_periods(job, [key])[key].runs
+        earlier = [run for run in runs if run.finished_at and run.finished_at <= triggered_at]
+        return bool(earlier) and has_failed(earlier[0])
+
+    return [
+        Repeat(run, period)
+        for run, period in repeats
+        if not is_further_try(jobs[run.job_id], period)
+    ]
 
 
 def select_undone(repeats: Sequence[Repeat], consent: Consent) -> list[Repeat]:

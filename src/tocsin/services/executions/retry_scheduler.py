@@ -87,7 +87,7 @@ class RetryScheduler(ScopedService):
 
         Uncertain ones are only counted, unless ``repeat_uncertain`` is set.
         """
-        periods = await self._executions.find_repeats(finished, jobs)
+        periods = await self._executions.find_repeats(finished, jobs, in_bulk=True)
         consent = Consent(self._now(), uncertain=repeat_uncertain)
         lost = [one for one in finished if is_range_lost(one, jobs[one.job_id])]
         if latest_only:

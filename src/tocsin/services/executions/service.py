@@ -36,6 +36,7 @@ from tocsin.domain.periods.repeats import (
     find_covering_run,
     find_duplicate_run,
     find_repeats,
+    omit_further_tries,
 )
 from tocsin.domain.periods.reruns import Consent, build_rerun
 from tocsin.domain.periods.warnings import warn_of_trigger
@@ -260,12 +261,15 @@ class ExecutionService(AuditedService[_Store]):
         return stored if stored.replayed else replace(stored, warnings=warnings)
 
     async def find_repeats(
-        self, finished: Sequence[Execution], jobs: Mapping[str, Job]
+        self, finished: Sequence[Execution], jobs: Mapping[str, Job], *, in_bulk: bool = False
     ) -> list[Repeat]:
         """Return the periods of finished executions, oldest first."""
-        return await self._store.read_periods(
-            lambda reader: find_repeats(reader, finished, jobs), now=self._now()
-        )
+
+        def read(reader: PeriodReader) -> list[Repeat]:
+            found = find_repeats(reader, finished, jobs)
+            return omit_further_tries(reader, found, jobs) if in_bulk else found
+
+        return await self._store.read_periods(read, now=self._now())
 
     async def prepare_retry(self, ref: str) -> tuple[Execution, Job]:
         """Return a finished execution and its job.
