@@ -9,6 +9,7 @@ from tocsin.standalone.watch.cron_runs import CronRuns
 from tocsin.standalone.watch.entries import Entry
 
 START, END = "(root) CMD ([8] {})", "(root) END ([8] {})"
+EARLIER = "(root) CMD ([5] {})"
 EXIT_1 = "(CRON) error (grandchild #8 failed with exit status 1)"
 LOCKED = "flock -n /run/lock work"
 
@@ -58,8 +59,11 @@ def test_a_line_keeps_its_key_through_edits():
         ("work >log 2>&1", [START, END], "succeeded"),
         ("work &>log", [START, END], "ended"),
         (LOCKED, [START, EXIT_1, END], "ended"),
-        (LOCKED, ["(root) CMD ([5] {})", START, EXIT_1, END], "skipped"),
+        (LOCKED, [EARLIER, START, EXIT_1, END], "skipped"),
         (LOCKED, [START, "later", EXIT_1, END], "failed"),
+        (f"sleep 30; {LOCKED}", [EARLIER, START, "later", EXIT_1, END], "skipped"),
+        (LOCKED, [EARLIER, START, "later", "(root) END ([5] {})", EXIT_1, END], "failed"),
+        ("work # dump & prune", [START, END], "succeeded"),
         ("grep ERROR log", [START, "later", EXIT_1, END], "ended"),
         ("cron.daily", ["Job `{}' started", "Job `{}' terminated"], "succeeded"),
         ("cron.daily", ["Job `{}' started", "Job `{}' terminated (exit status: 1)"], "failed"),

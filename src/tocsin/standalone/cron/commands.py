@@ -59,6 +59,8 @@ LEADING_TEST = re.compile(r"\s*(?:\[\[?|(?:/usr/bin/)?test|expr|command -v) |\s*
 _NONBLOCKING_LOCK = re.compile(r"\bflock(?: -\S+){0,3} (?:-[a-mo-z]*n|--nb|--non)")
 
 _LOCK_SUCCEEDS = re.compile(r"(?:-E|--conflict-exit-code)[ =]?0")
+_SUBSTITUTION = re.compile(r"\$\([^()]{0,200}\)|`[^`]*`")
+_HANDLES_STATUS = re.compile(r"\b(?:pipefail|set -e|exit [1-9$])")
 _WRAPPED = re.compile(r"\btocsin\s+exec\s(?:.{0,500}?\s)?--monitor[\s=]+([a-z0-9][a-z0-9._-]*)")
 
 
@@ -71,7 +73,7 @@ def find_main_statement(command: str) -> list[str]:
 
 def find_program(command: str) -> str:
     """Return the name of the main program or script, and never an argument or a variable."""
-    plain = re.sub(r"\$\([^()]{0,200}\)|`[^`]*`", "_", command)
+    plain = _SUBSTITUTION.sub("_", command)
     program, *rest = find_main_statement(plain) or [""]
     if INTERPRETERS.fullmatch(basename(program)):
         for index, word in enumerate(rest):
@@ -101,10 +103,23 @@ def fails_if_locked(command: str) -> bool:
 
 def runs_in_background(command: str, shell: str) -> bool:
     """Whether a command may leave its work running. Debian's ``sh`` does so after ``&>`` too."""
-    unquoted = re.sub(r"""'[^']*'|"[^"]*"|\\.""", "", command)
+    unquoted = _mask_literals(command)
     if basename(shell) in {"bash", "zsh"}:
         unquoted = unquoted.replace("&>", ">")
     return bool(re.search(r"(?<![&<>|])&(?!&)", unquoted))
+
+
+def find_hiding_operator(command: str) -> str:
+    """Return the ``|``, ``;`` or ``||`` that discards the exit status of a command's work."""
+    plain = _SUBSTITUTION.sub("_", _mask_literals(command))
+    if _HANDLES_STATUS.search(plain):
+        return ""
+    parts = re.split(r"(\|\|?|;(?!\s*(?:$|[})]|fi\b|then\b)))", plain)
+    for before, operator in zip(parts[::2], parts[1::2]):
+        words = find_main_statement(before)
+        if words and not _is_setup_command(words) and not words[0].endswith(("grep", "pidof")):
+            return str(operator)
+    return ""
 
 
 def find_monitor_names(text: str) -> list[str]:
@@ -123,6 +138,11 @@ def is_common_program(word: str) -> bool:
 def basename(path: str) -> str:
     """Return the last component of a path."""
     return path.rstrip("/").rpartition("/")[2]
+
+
+def _mask_literals(command: str) -> str:
+    """Replace what is quoted or escaped, and remove a comment, so that all operators are real."""
+    return re.sub(r"\s#.*", "", re.sub(r"""'[^']*'|"[^"]*"|\\.""", "_", command))
 
 
 def _is_setup_command(words: list[str]) -> bool:

@@ -37,7 +37,7 @@ def is_run_by_name(name: str) -> bool:
 
 
 def is_backup(crontab: HostCrontab) -> bool:
-    """Whether a system crontab's name says that it is not meant to run."""
+    """Whether a system file's name says that it is not meant to run."""
     return not crontab.user and bool(_BACKUP.search(crontab.name))
 
 

@@ -25,7 +25,7 @@ from tocsin.standalone.runner.server import Refused
 from tocsin.standalone.runner.service import has_systemd, start_and_observe_service
 from tocsin.standalone.runner.templates import CONFIG, format_command
 from tocsin.standalone.watch import cron_logging
-from tocsin.standalone.watch.cron_entries import CronEntries
+from tocsin.standalone.watch.cron_entries import CronEntries, describe_hiding
 from tocsin.standalone.watch.entries import Entry
 from tocsin.standalone.watch.server import SourceClient
 from tocsin.standalone.watch.settings import (
@@ -196,6 +196,7 @@ def _describe(entry: Entry, settings: Settings) -> str:
     if not (schedule := entry.fields.get("schedule")):
         return "alerts only on failure"
     text = schedule.get("cron") or schedule.get("oncalendar") or f"every {schedule['every']}"
+    text += describe_hiding(entry.command)
     is_guarded = entry.user and find_guard(entry.command) and not settings.strict_guards
     return text.replace("\n", ", ") + "; its guard's status 1 does not alert" * bool(is_guarded)
 

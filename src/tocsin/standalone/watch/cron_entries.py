@@ -10,7 +10,12 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from tocsin.standalone.cron.commands import find_guard, find_monitor_names, find_program
+from tocsin.standalone.cron.commands import (
+    find_guard,
+    find_hiding_operator,
+    find_monitor_names,
+    find_program,
+)
 from tocsin.standalone.cron.crontabs import HostCrontab, find_crontabs, is_cronie, is_packaged
 from tocsin.standalone.cron.lines import CronLine, read_lines
 from tocsin.standalone.cron.refusals import find_refusal, is_backup, is_run_by_name
@@ -19,6 +24,7 @@ from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
 from tocsin.standalone.watch.settings import Settings, matches
 
 _DIRECTORIES = ("cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly")
+_IGNORED_NAME = "cron ignores a file with this name"
 _RUN_PARTS = re.compile(rf"\brun-parts .*/etc/({'|'.join(_DIRECTORIES)})\b")
 
 
@@ -32,7 +38,7 @@ class CronEntries:
         self._inputs: object = None
         self._entries: list[Entry] = []
         self.problems: list[str] = []
-        """The crontabs that cron refuses."""
+        """The crontabs and scripts that cron refuses."""
 
     def read(self) -> list[Entry]:
         """Return the present entries, which are the same list while nothing has changed."""
@@ -43,13 +49,13 @@ class CronEntries:
             with suppress(FileNotFoundError):
                 text = crontab.read()
                 is_run = self._is_cronie or crontab.user or is_run_by_name(crontab.path.name)
-                reason = "cron ignores a file with this name"
+                reason = _IGNORED_NAME
                 if is_run:
                     texts[crontab] = text
                     reason = "" if self._is_cronie else find_refusal(crontab, text)
                 if reason and any(read_lines(text, crontab.user)):
                     self.problems.append(f"{crontab}: {reason}")
-        scripts = {name: _list_local_scripts(name) for name in _DIRECTORIES}
+        scripts = {name: list(self._find_local_scripts(name)) for name in _DIRECTORIES}
         has_anacron = os.access("/usr/sbin/anacron", os.X_OK)
         if (inputs := (texts, scripts, has_anacron, system_timezone())) != self._inputs:
             lines = [
@@ -64,6 +70,18 @@ class CronEntries:
             self._inputs = inputs
         return self._entries
 
+    def _find_local_scripts(self, directory: str) -> Iterator[str]:
+        """Yield those that ``run-parts`` runs, and add those that it ignores to the problems."""
+        for path in sorted(Path("/etc", directory).glob("[!.]*")):
+            if not (path.is_file() and os.access(path, os.X_OK)) or is_packaged(path):
+                continue
+            name = f"/etc/{directory}/{path.name}"
+            is_excluded = matches(self._settings.exclude, name, directory)
+            if self._is_cronie or is_run_by_name(path.name):
+                yield path.name
+            elif not (is_excluded or is_backup(HostCrontab(name))):
+                self.problems.append(f"{name}: {_IGNORED_NAME}")
+
     def _convert(self, lines: Sequence[tuple[HostCrontab, CronLine]]) -> Iterator[Entry]:
         keys, zone = assign_keys([line for _, line in lines], self._keys), system_timezone()
         for key, (crontab, line) in zip(keys, lines):
@@ -77,7 +95,7 @@ class CronEntries:
                     fields["max_wait"] = f"{own['RANDOM_DELAY']}m"
                 if find_guard(line.command) == "lock":
                     fields["max_duration"] = "24h"
-            fields["description"] = f"{crontab}, line {line.number}"
+            fields["description"] = f"{crontab}, line {line.number}{describe_hiding(line.command)}"
             excluded = self._find_exclusion(key, crontab, line)
             shell = os.path.realpath(line.settings.get("SHELL", "/bin/sh").replace("\0", ""))
             yield Entry(key, str(crontab), fields, excluded, line.user, line.command, shell)
@@ -92,6 +110,12 @@ class CronEntries:
         is_local = crontab.user or crontab.name == "/etc/crontab" or not is_packaged(crontab.path)
         is_wanted = is_local or matches(self._settings.include, key, crontab.name)
         return "" if is_wanted else "it belongs to a package"
+
+
+def describe_hiding(command: str) -> str:
+    """Return a clause to append if a command exits with 0 although its work has failed."""
+    operator = find_hiding_operator(command)
+    return operator and f"; a failure before its '{operator}' does not alert"
 
 
 def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[str]:
@@ -117,13 +141,10 @@ def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[
 
 
 def _find_stem(line: CronLine) -> str:
+    if re.search("[/=]", line.user):  # The user is missing, so either word may be a password.
+        return "unknown.command"
     words = (line.user, find_program(line.command))
     return ".".join(re.sub(r"[^a-z0-9_]+", "-", word.lower())[:28].strip("-_") for word in words)
-
-
-def _list_local_scripts(directory: str) -> list[str]:
-    paths = sorted(Path("/etc", directory).glob("[!.]*"))
-    return [path.name for path in paths if os.access(path, os.X_OK) and not is_packaged(path)]
 
 
 def _list_directories(

@@ -91,30 +91,32 @@ class CronRuns:
         keys = [entry.key for entry in twins]
         in_background = runs_in_background(command, twins[0].shell)
         guard = "" if self._strict_guards else find_guard(command)
+        earlier = (other for other, run in self.running.items() if run["keys"] == keys)
         self.running[run_id] = {
             "keys": keys,
             "at": at,
             "boot": message["_BOOT_ID"],
             "pid": message["_PID"],
             "guard": guard,
-            "locked": guard == "lock" and any(run["keys"] == keys for run in self.running.values()),
+            "locked": guard == "lock" and next(earlier, ""),
             "doubt": "its & leaves the work in the background" if in_background else "",
         }
         yield from (Report(key, "started", run_id, at) for key in keys)
 
     def _finish(self, run_id: str, at: float) -> Iterator[Report]:
         if run := self.running.pop(run_id, None):
-            status, error = _judge(run, at)
+            status, error = _judge(run, at, is_still_locked=run["locked"] in self.running)
             code = run.get("status") if status == "failed" else None
             yield from (Report(key, status, run_id, at, error, code) for key in run["keys"])
 
 
-def _judge(run: dict[str, Any], at: float) -> tuple[str, str | None]:
+def _judge(run: dict[str, Any], at: float, *, is_still_locked: bool) -> tuple[str, str | None]:
     if "signal" in run:
         return "failed", f"killed by signal {run['signal']}"
     if "status" not in run:
         return ("ended", run["doubt"]) if run["doubt"] else ("succeeded", None)
-    is_in_time = run["guard"] == "search" or at - run["at"] < GUARD_SECONDS
+    # A line may sleep before it tries its lock.
+    is_in_time = is_still_locked or run["guard"] == "search" or at - run["at"] < GUARD_SECONDS
     if run["status"] == 1 and run["guard"] and is_in_time:
         return (
             ("skipped", "an earlier run holds its lock") if run["locked"] else ("ended", _GUARDED)

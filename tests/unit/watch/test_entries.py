@@ -1,0 +1,60 @@
+"""What the watcher says about the files in /etc."""
+
+import pytest
+
+from tocsin.standalone.cron.crontabs import HostCrontab
+from tocsin.standalone.watch import cron_entries
+from tocsin.standalone.watch.settings import Settings
+
+
+@pytest.fixture
+def crontab(tmp_path, monkeypatch):
+    """The only crontab of a Debian host whose root is ``tmp_path``."""
+    path = tmp_path / "crontab"
+    path.touch()
+    monkeypatch.setattr(cron_entries, "Path", lambda *parts: tmp_path / "/".join(parts)[1:])
+    monkeypatch.setattr(cron_entries, "find_crontabs", lambda _: [HostCrontab(str(path))])
+    monkeypatch.setattr(cron_entries, "is_cronie", lambda: False)
+    monkeypatch.setattr(cron_entries, "is_packaged", lambda _: False)
+    return path
+
+
+@pytest.mark.parametrize("command", ["PGPASSWORD=hunter2 pg_dump", "/opt/backup hunter2"])
+def test_a_line_without_its_user_sends_no_password(crontab, command):
+    crontab.write_text(f"@daily {command}\n")
+    [entry] = cron_entries.CronEntries(Settings(), {}).read()
+    assert "hunter2" not in entry.key
+
+
+def test_a_script_that_run_parts_ignores_is_a_problem(crontab):
+    daily = crontab.parent / "etc/cron.daily"
+    daily.mkdir(parents=True)
+    for name in ("backup.sh", "helper.py", "prune", "prune.dpkg-old"):
+        (daily / name).touch(0o755)
+    crontabs = cron_entries.CronEntries(Settings(exclude=["/etc/cron.daily/helper.py"]), {})
+    [entry] = crontabs.read()
+    assert entry.fields["description"].endswith("such as prune")
+    assert crontabs.problems == ["/etc/cron.daily/backup.sh: cron ignores a file with this name"]
+
+
+@pytest.mark.parametrize(
+    ("command", "operator"),
+    [
+        ("mysqldump shop | gzip > $(date).gz", "|"),
+        ("cd /srv && work 2>&1 | logger", "|"),
+        ("work; echo done", ";"),
+        ("work || echo failed", "||"),
+        ("work || exit 1", ""),
+        ("cd /srv; . env; A=1; work;", ""),
+        ("echo a | work 'b|c' $(d | e) # f; g", ""),
+        (r"find /tmp -exec rm {} \; -print", ""),
+        ("set -o pipefail; work | logger", ""),
+        ("if [ -x work ]; then work; fi", ""),
+        ("pgrep work || work", ""),
+    ],
+)
+def test_a_monitor_says_that_its_line_hides_failures(crontab, command, operator):
+    crontab.write_text(f"@daily root {command}\n")
+    [entry] = cron_entries.CronEntries(Settings(), {}).read()
+    note = entry.fields["description"].partition("; ")[2]
+    assert note == (operator and f"a failure before its '{operator}' does not alert")
