@@ -36,7 +36,7 @@ def test_a_line_keeps_its_key_through_edits():
     known = {}
 
     def keys(*lines):
-        return assign_keys(list(read_lines("\n".join(lines), "app")), known)
+        return assign_keys(list(read_lines("\n".join(lines), "root")), known)
 
     first, second = keys("@daily v1/rake a", "@hourly v1/rake b")
     assert keys("@hourly v2/rake b", "@daily v2/rake a") == [second, first]

@@ -19,7 +19,9 @@ def crontab(tmp_path, monkeypatch):
     return path
 
 
-@pytest.mark.parametrize("command", ["PGPASSWORD=hunter2 pg_dump", "/opt/backup hunter2"])
+@pytest.mark.parametrize(
+    "command", ["PGPASSWORD=hunter2 pg_dump", "/opt/backup hunter2", "dump hunter2"]
+)
 def test_a_line_without_its_user_sends_no_password(crontab, command):
     crontab.write_text(f"@daily {command}\n")
     [entry] = cron_entries.CronEntries(Settings(), {}).read()

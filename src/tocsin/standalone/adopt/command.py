@@ -101,7 +101,7 @@ def _adopt(options: argparse.Namespace) -> None:
     _print_plans(plans, moves="becomes the job {}", stays="stays in cron", runner=server.runner)
     lines = [line for plan in plans for line in plan.moving]
     if lines:
-        print("While Tocsin cannot be reached, their runs are left out, and you get an alert.")
+        print("While Tocsin cannot be reached, their runs are left out, and do not start late.")
     question = f"Move {_count(lines)} to Tocsin?" if lines else "Remove the paused jobs?"
     if changed := _approve(plans, files, None if options.yes else question):
         starts_at = move_to_runner(changed, files, server)

@@ -18,7 +18,7 @@ from tocsin.standalone.cron.commands import (
 )
 from tocsin.standalone.cron.crontabs import HostCrontab, find_crontabs, is_cronie, is_packaged
 from tocsin.standalone.cron.lines import CronLine, read_lines
-from tocsin.standalone.cron.refusals import find_refusal, is_backup, is_run_by_name
+from tocsin.standalone.cron.refusals import find_refusal, find_uid, is_backup, is_run_by_name
 from tocsin.standalone.timezone import system_timezone
 from tocsin.standalone.watch.entries import MIN_RUN_LIMIT, Entry
 from tocsin.standalone.watch.settings import Settings, matches
@@ -141,7 +141,7 @@ def assign_keys(lines: Sequence[CronLine], known: dict[str, list[str]]) -> list[
 
 
 def _find_stem(line: CronLine) -> str:
-    if re.search("[/=]", line.user):  # The user is missing, so either word may be a password.
+    if find_uid(line.user) is None:  # If the user is missing, either word may be a password.
         return "unknown.command"
     words = (line.user, find_program(line.command))
     return ".".join(re.sub(r"[^a-z0-9_]+", "-", word.lower())[:28].strip("-_") for word in words)

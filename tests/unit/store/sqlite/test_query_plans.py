@@ -49,7 +49,7 @@ STATEMENTS = SqliteStatements()
 SMALL = {
     "nodes", "counters", "tallies", "json_each", "tocsin_version", "CONSTANT", "waiting", "v",
     "steps", "counted", "documents", "outages", "signals", "secrets", "job_deadlines", "late",
-    "bulk", "unfinished_operations", "anon_1", "anon_2",
+    "bulk", "unfinished_operations", "anon_1", "anon_2", "anon_3", "anon_4",
 }  # fmt: skip
 """What may be read whole: small tables, lists of parameters, intermediate results."""
 
