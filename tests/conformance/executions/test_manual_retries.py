@@ -24,26 +24,26 @@ async def test_a_retry_of_a_period_in_progress_returns_the_existing_run(store):
 
     async def store_retry(new, **check):
         period = NamedPeriod(key=PeriodKey(new.original_fire_time), **check)
-        return (await store.add_execution(new, admit=by_overlap, now=NOW, period=period))[0]
+        return (await store.add_execution(new, admit=by_overlap, now=NOW, period=period))[0].id
 
     earlier, later = retry(one, first, NOW), retry(one, first, NOW + 1)
     other_period = retry(one, execution(one, NOW - 1), NOW + 2, period=NOW - 1)
     assert (
         await store_retry(earlier, find_duplicate=partial(find_covering_run, consent=Consent(0)))
-        == earlier
+        == earlier.id
     )
     assert (
         await store_retry(later, find_duplicate=partial(find_covering_run, consent=Consent(0)))
-        == earlier
+        == earlier.id
     )
     assert await store.get_execution(later.id) is None
     assert (
         await store_retry(
             other_period, find_duplicate=partial(find_covering_run, consent=Consent(0))
         )
-        == other_period
+        == other_period.id
     )
-    assert await store_retry(later) == later
+    assert await store_retry(later) == later.id
 
     keys = [PeriodKey(NOW - MINUTE), PeriodKey(NOW - 1)]
     periods = await store.read_periods(lambda reader: reader.load_periods(one, keys), now=NOW + 2)

@@ -356,7 +356,7 @@ async def test_failed_deliveries_add_up_for_known_tokens(store: Store) -> None:
 
     await asyncio.gather(report(10), report(30), report(20))
     await store.put_refusal(slow)
-    _, failed = await store.list_refusals()
+    (failed,) = [refusal for refusal in await store.list_refusals() if refusal != slow]
     assert failed.reason is RefusalReason.FAILED
     assert failed.failures == FailureCount(count=6, first_at=10, last_at=31)
     await store.delete_refusals([failed])

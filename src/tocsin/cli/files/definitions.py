@@ -35,6 +35,7 @@ READ_ONLY_FIELDS = {
         "reason",
         "error",
         "failures_in_a_row",
+        "no_result",
         "due_at",
         "deadline_at",
         "paused_until",

@@ -319,6 +319,7 @@ READ_ONLY: Final = frozenset(
         "version",
         "error",
         "failures_in_a_row",
+        "no_result",
         "paused_until",
         "ignored_fields",
         "source",
