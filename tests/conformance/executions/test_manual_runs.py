@@ -347,7 +347,7 @@ async def test_a_refusal_is_deleted_only_if_no_newer_one_has_replaced_it(store: 
 async def test_failed_deliveries_add_up_for_known_tokens(store: Store) -> None:
     await add(store, deploy := job())
     await store.put_hook(Hook(job_id=deploy.id, token_hash="known", created_at=NOW))
-    slow = Refusal(job_id=deploy.id, reason=RefusalReason.SLOW, detail="slow", at=NOW)
+    slow = Refusal(job_id=deploy.id, reason=RefusalReason.SLOW, detail="slow", at=NOW + 1)
 
     async def report(at: int) -> None:
         failures = FailureCount(count=2, first_at=at, last_at=at + 1)
@@ -356,7 +356,7 @@ async def test_failed_deliveries_add_up_for_known_tokens(store: Store) -> None:
 
     await asyncio.gather(report(10), report(30), report(20))
     await store.put_refusal(slow)
-    (failed,) = [refusal for refusal in await store.list_refusals() if refusal != slow]
+    _, failed = await store.list_refusals()
     assert failed.reason is RefusalReason.FAILED
     assert failed.failures == FailureCount(count=6, first_at=10, last_at=31)
     await store.delete_refusals([failed])

@@ -140,7 +140,7 @@ def test_no_date_is_billed_twice_or_forgotten(first_seed):
     "edit",
     [
         {"schedule": {"cron": "0 1 * * *"}},
-        {"schedule": {"timezone": "Asia/Tokyo"}},
+        {"schedule": {"cron": NIGHTLY, "timezone": "Asia/Tokyo"}},
         {"name": "new"},
     ],
 )

@@ -63,7 +63,7 @@ def _print_status(report: Item) -> None:
         table.add("" if index else "Alerts", Text(single_line(problem), style="red"))
     add_problem_rows(table, alerting)
     table.add("Jobs", _format_counts(stats.get("jobs") or {}))
-    if report["undone"]:
+    if report.get("undone"):
         table.add("Undone", format_undone(report["undone"]))
     executions = dict(stats.get("executions") or {})
     live = {name: executions.pop(name) for name in ("pending", "claimed") if name in executions}

@@ -86,6 +86,11 @@ SUMMARIES: Mapping[str, Summary] = {
         shown="--count --cron --every --at --timezone --calendar --business-day",
         examples=("tocsin jobs preview ping",),
     ),
+    "watch kubernetes": Summary(
+        shown="--name --kubeconfig --context --kube-namespace --timezone --exclude --log-lines",
+        examples=("tocsin watch kubernetes --name production",),
+        rest="describes all options",
+    ),
     "monitors": Summary(
         shown="list show create update apply delete pause resume reports output",
         examples=("tocsin monitors create sync --every 15m --grace 5m",),

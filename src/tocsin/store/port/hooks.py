@@ -36,7 +36,7 @@ class HookStore(Protocol):
         """
 
     async def list_refusals(self) -> Sequence[Refusal]:
-        """List the stored refusals, the one stored last first."""
+        """List the stored refusals, newest first."""
 
     async def delete_refusals(self, refusals: Sequence[Refusal]) -> None:
         """Delete refusals, but not newer ones that have taken their place."""
