@@ -49,7 +49,7 @@ STATEMENTS = PostgresStatements()
 SMALL = {
     "job_deadlines",
     "nodes", "counters", "tallies", "tocsin_version", "requests", "documents", "outages",
-    "signals", "secrets",
+    "signals", "secrets", "unfinished_operations",
 }  # fmt: skip
 LARGE = [
     "monitors", "watches", "reports", "transitions", "incidents", "incident_subjects", "notices",
