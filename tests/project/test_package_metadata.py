@@ -71,7 +71,9 @@ def test_the_client_package_is_independent_of_the_server() -> None:
     assert not [link for link in LINKS.findall(client["readme"]["text"]) if "://" not in link]
     server = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
     assert [client[name] for name in ("version", "license", "requires-python")] == [
-        server[name] for name in ("version", "license", "requires-python")
+        server["version"],
+        server["license"],
+        ">=3.10",
     ]
     assert client.get("urls") == server.get("urls")
     assert (ROOT / "client/LICENSE").read_text() == (ROOT / "LICENSE").read_text()

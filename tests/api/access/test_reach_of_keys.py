@@ -114,6 +114,7 @@ async def extend(chains):
         await chains.put(f"jobs/{dialect}", fields | NIGHTLY | LOG)
         await chains.put(f"jobs/hidden-after-{dialect}", {"after": [dialect], **COMMAND})
     api.clock.now += 1_000  # Or a retry would be no newer than the failure.
+    await chains.put("monitors/spare", ETL | NIGHTLY)
     await chains.put("jobs/spare", ETL | LOG)
     later = await operations.send("post", f"{JOBS}/spare/trigger")
     await operations.send("post", f"{API}/people", {"email": "a@example.com", "role": "viewer"})
@@ -170,6 +171,8 @@ async def list_route_requests(chains, *, reading, **about):
         subjects = names.get(collection[1], ["other"]) if collection else ["other"]
         if path.startswith("/compat/") and not reading:
             edits, subjects = COMPAT_JOBS, [path.split("/")[2]]
+        if "monitors/{ref}/marks" in path and about:  # The edits have taken feed's fixed times.
+            subjects = [*subjects, "spare"]
         for name in subjects:
             for body in [*edits, operations.example(method, path, name) or None]:
                 yield (method, path), re.sub(r"\{\w+\}", name, url), body

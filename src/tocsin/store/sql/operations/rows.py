@@ -51,7 +51,10 @@ _FIRST_OF_EACH = union_all(
     _LEGACY.where(_IS_LEGACY),
 )
 
-HAS_OPERATIONS = exists(_CURRENT) | exists().where(_IS_LEGACY)
+# With one condition for all prefixes, PostgreSQL would read all of `facts` at each poll.
+HAS_OPERATIONS = or_(
+    exists(_CURRENT), *(exists().where(has_prefix(prefix)) for prefix in legacy.PREFIXES.values())
+)
 
 HAS_JOB_CHANGES = (  # noqa: S608
     "coalesce((SELECT min(subject) FROM unfinished_operations WHERE kind = '{kind}'), "
