@@ -9,6 +9,7 @@ from tocsin.client import Calendar as Calendar
 from tocsin.client import Client as Client
 from tocsin.client import Conflict as Conflict
 from tocsin.client import DeferredRun as DeferredRun
+from tocsin.client import Entry as Entry
 from tocsin.client import Event as Event
 from tocsin.client import Execution as Execution
 from tocsin.client import FieldError as FieldError

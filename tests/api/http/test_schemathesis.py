@@ -301,7 +301,10 @@ async def _things(path: str, examples: Mapping[tuple[str, str], Any]) -> dict[st
         return {"ref": (await SERVER.api.get(f"{API_PATH}/incidents"))["items"][0]["id"]}
     if path.startswith(f"{API_PATH}/monitors/{{"):
         name = _new_name()
-        await SERVER.api.ask("POST", f"{API_PATH}/monitors", status=201, json={"name": name})
+        monitor = {"name": name, "schedule": {"cron": "0 2 * * *"}}
+        await SERVER.api.ask("POST", f"{API_PATH}/monitors", status=201, json=monitor)
+        if "/marks" in path:  # A run in progress would prevent it.
+            return {"ref": name}
         reports = f"{API_PATH}/monitors/{name}/reports"
         await SERVER.api.ask(
             "POST", reports, status=202, json={"status": "failed", "message": "no"}

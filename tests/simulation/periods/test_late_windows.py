@@ -167,7 +167,7 @@ async def test_a_backfill_after_a_finer_schedule_repeats_no_window(site, job):
     body = {"from": "2027-01-12T01:00:00Z", "to": "2027-01-14T01:00:00Z", "downstream": True}
     status, _ = await site.send("POST", f"/jobs/{job}/backfills", body)
     await asyncio.sleep(STEP)
-    assert (status, site.successes("sync")) == ({"sync": 422, "load": 202}[job], [])
+    assert (status, site.successes("sync")) == (422, [])
 
 
 @story
@@ -236,7 +236,7 @@ async def test_a_window_does_not_expire_before_a_newer_failure_that_it_made_up_f
 
 
 @story
-async def test_a_backfill_of_paused_nights_does_all_their_time_after_a_finer_schedule(site):
+async def test_a_repair_of_paused_nights_does_all_their_time_after_a_finer_schedule(site):
     await _add_chain(site)
     await site.visit(NIGHTS[0])
     for job in ("sync", "load"):
@@ -247,7 +247,8 @@ async def test_a_backfill_of_paused_nights_does_all_their_time_after_a_finer_sch
     await site.visit(NIGHTS[3])
     await site.edit("load", schedule={"cron": HOURLY})
     site.received.clear()
-    await site.backfill("load", NIGHTS[0], NIGHTS[3], downstream=True)
+    for job in ("load", "sync"):
+        await site.select(job, *NIGHTS[1:3])
     await asyncio.sleep(10 * STEP)
     assert _windows(site, "sync") == list(pairwise(NIGHTS[:3]))
 

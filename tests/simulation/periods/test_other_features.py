@@ -90,6 +90,10 @@ async def test_an_every_chain_is_repaired_after_a_pause(site):
     await site.act("/jobs/a/resume")
     await site.visit("01-12T03:00:01")
     await site.repair("a")
+    assert len(site.successes("a")) == 2, "a person has paused the other time"
+    (entry,) = await site.items("/undone?job=b")
+    periods = [{"job": job, "period": entry["period"]["id"]} for job in "ab"]
+    await site.act("/jobs/a/repairs", {"periods": periods})
     assert sorted(site.successes("a")) == sorted(site.successes("b"))
     assert len(site.successes("a")) == 3
     assert await site.down() == {}
