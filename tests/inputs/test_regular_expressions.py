@@ -66,6 +66,7 @@ WILDCARD_USERS = {
     "domain/calls/aws.py": "the patterns are constants",
     "importers/shell/conditions.py": "it limits a pattern's length and classes",
     "standalone/runner/config.py": "the patterns are in the host's own file",
+    "standalone/watch/settings.py": "the patterns are options of the host's own command",
 }
 """Why each may use ``fnmatch``, which takes quadratic time to compile unclosed brackets."""
 

@@ -8,8 +8,8 @@ import random
 
 import pytest
 
+from tests.simulation.periods.nights import DATED, NIGHTLY, ONCE, nights
 from tests.simulation.periods.site import Site, story
-from tests.simulation.periods.test_undone_work import DATED, NIGHTLY, ONCE, nights
 from tests.simulation.periods.world import World
 from tests.support.scale import scaled
 

@@ -4,8 +4,8 @@ import asyncio
 
 import pytest
 
+from tests.simulation.periods.nights import DATED, NIGHTLY, SINCE, fail, nights
 from tests.simulation.periods.site import story
-from tests.simulation.periods.test_undone_work import DATED, NIGHTLY, SINCE, fail, nights
 
 MARKS = "/jobs/bill/marks"
 

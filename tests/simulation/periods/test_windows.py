@@ -262,7 +262,7 @@ async def test_a_new_schedule_does_not_change_the_windows_of_a_repair(site):
     site.failures["sync"] = 3
     await site.backfill("sync", NIGHTS[0], NIGHTS[2])
     site.slow.add("load")
-    await site.repair("sync")
+    await site.select("load", *NIGHTS)  # They precede its creation.
     await site.edit("load", schedule={"cron": "0 * * * *"})
     await asyncio.sleep(5 * STEP)
     assert _windows(site, "load") == list(pairwise(["01-11T01:00", *NIGHTS]))

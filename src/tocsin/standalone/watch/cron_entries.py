@@ -25,7 +25,7 @@ from tocsin.standalone.watch.settings import Settings, matches
 
 _DIRECTORIES = ("cron.hourly", "cron.daily", "cron.weekly", "cron.monthly", "cron.yearly")
 _IGNORED_NAME = "cron ignores a file with this name"
-_RUN_PARTS = re.compile(rf"\brun-parts .*/etc/({'|'.join(_DIRECTORIES)})\b")
+_RUN_PARTS = re.compile(rf"\brun-parts .{{0,100}}/etc/({'|'.join(_DIRECTORIES)})\b")
 
 
 class CronEntries:

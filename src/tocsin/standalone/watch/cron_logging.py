@@ -33,9 +33,10 @@ def can_enable_results() -> bool:
 def set_result_logging(*, enabled: bool) -> bool:
     """Add or remove the setting, and restart cron; return whether that was needed."""
     before = DEFAULTS.read_bytes() if DEFAULTS.exists() else b""
-    text = re.sub(re.escape(_MARK) + rb"EXTRA_OPTS=.*\n", b"", before)
+    above, _, rest = before.partition(_MARK + b"EXTRA_OPTS=")
+    text = above + rest.partition(b"\n")[2]
     if enabled:
-        options = re.findall(rb"""(?m)^\s*EXTRA_OPTS=["']?([^"'\n#]*)""", text)[-1:]
+        options = re.findall(rb"""(?m)^[ \t]*EXTRA_OPTS=["']?([^"'\n#]*)""", text)[-1:]
         text += _MARK + b'EXTRA_OPTS="%s"\n' % b" ".join([*options, b"-L 15"]).strip()
     elif text == before:
         return False

@@ -43,10 +43,10 @@ def convert_schedule(timer: Unit, zone: str | None) -> dict[str, Any]:
     """Return the fields that say when a timer's runs are expected."""
     spans = {
         name: read_timespan(span) or 0
-        for name, span in re.findall(r"On(\w+?)U?Sec=(.*?) ;", timer["TimersMonotonic"])
+        for name, span in re.findall(r"(?m)^\{ On(\w+?)U?Sec=(.*?) ;", timer["TimersMonotonic"])
     }
     late = sum(read_timespan(timer[name]) or 0 for name in ("AccuracyUSec", "RandomizedDelayUSec"))
-    if calendar := re.findall(r"OnCalendar=(.*?) ;", timer["TimersCalendar"]):
+    if calendar := re.findall(r"(?m)^\{ OnCalendar=(.*?) ;", timer["TimersCalendar"]):
         schedule = {"oncalendar": "\n".join(calendar)}
         if zone and any(map(lacks_timezone, calendar)):
             schedule["timezone"] = zone

@@ -14,7 +14,7 @@ STOP_SECONDS = 2
 """Systemd logs that it has stopped a service only after the service's result."""
 
 _SUCCEEDED = "7ad2d189f7e94e70a38c781354912448"
-_FALSE_CONDITION = re.compile(r"^Condition check resulted in | skipped,? .*condition check")
+_FALSE_CONDITION = re.compile(r"^Condition check resulted in | skipped,? .{0,40}condition check")
 _SKIPPED = ("skipped", "a condition of the service is false")
 
 
