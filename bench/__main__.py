@@ -14,34 +14,23 @@ from bench import (
     client,
     cluster,
     commands,
-    create,
     dependencies,
     fairness,
     features,
     growth,
     heavy,
-    history,
     hooks,
-    https,
     idle,
     kinds,
     kubernetes,
     lateness,
-    layouts,
     overload,
     periods,
     profiles,
-    rehearsal,
-    reliability,
-    runners,
-    scaling,
     sharing,
-    simple_targets,
     soak,
     sources,
     sustained,
-    takeover,
-    ui,
     versions,
     watch,
 )
@@ -54,22 +43,9 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "features": (features.run, "1,500 runs a second with overlap, pools, parents or failures"),
     "pg-features": (partial(features.run, postgres=True), "the same on PostgreSQL"),
     "lateness": (lateness.run, "1,000 jobs every second for 20 s, a millisecond apart"),
-    "create": (create.singles, "single POSTs, 32 at once"),
-    "batch": (create.batches, "batches of 1,000 jobs"),
     "client": (client.run, "Tocsin's HTTP client and others, POSTs over connections that are kept"),
-    "stream": (create.streams, "jobs as lines of a stream"),
     "client-tls": (client.over_tls, "the same over TLS, and with a connection for each call"),
-    "idle": (idle.run, "100,000 and 1,000,000 future jobs"),
-    "pg-idle": (idle.on_postgres, "the same on PostgreSQL, written by SQL"),
-    "pg-burst": (burst.on_postgres, "the burst on PostgreSQL, with 1, 2 and 4 processes"),
-    "pg-kinds": (kinds.on_postgres, "the kinds of jobs on PostgreSQL"),
     "pg-lateness": (lateness.on_postgres, "1,000 jobs every second on two nodes on PostgreSQL"),
-    "pg-create": (create.singles_on_postgres, "single POSTs on PostgreSQL"),
-    "pg-batch": (create.batches_on_postgres, "batches on PostgreSQL"),
-    "pg-stream": (create.streams_on_postgres, "streams on PostgreSQL"),
-    "pg-failover": (takeover.failovers, "one of three nodes on PostgreSQL is killed, ten times"),
-    "pg-restart": (takeover.restarts, "lateness while they are restarted in turn"),
-    "pg-notify": (takeover.notifications, "a job is created or cancelled through another node"),
     "cluster-burst": (cluster.bursts, "the burst on three replicated nodes"),
     "cluster-lateness": (cluster.steady, "500 jobs every second on them"),
     "cluster-create": (cluster.creations, "single POSTs to their leader, and through a follower"),
@@ -79,61 +55,31 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "dependencies": (dependencies.run, "from a parent's result to its child; 10,000 that wait"),
     "pg-dependencies": (partial(dependencies.run, postgres=True), "the same on PostgreSQL"),
     "fairness": (fairness.run, "lone jobs beside a burst of 100,000 to 200 hosts"),
-    "pg-fairness": (fairness.on_postgres, "the same on PostgreSQL"),
     "overload": (overload.run, "another namespace beside 1.5 times the sustainable --rate"),
     "pg-overload": (overload.on_postgres, "the same on PostgreSQL"),
     "heavy": (heavy.run, "a quiet namespace beside another's most expensive requests, in 1 GiB"),
     "pg-heavy": (partial(heavy.run, postgres=True), "the same on PostgreSQL"),
-    **{
-        name: (partial(https.run, name=name), f"over HTTPS: {one.title}")
-        for name, one in https.WORKLOADS.items()
-    },
-    **{
-        f"pg-{name}": (partial(https.run, name=name, postgres=True), f"{name} on PostgreSQL")
-        for name in https.WORKLOADS
-    },
-    **{
-        name: (partial(sustained.run, name=name), f"the highest rate on an aged database, {title}")
-        for name, title in sustained.WORKLOADS.items()
-    },
-    **{
-        f"pg-{name}": (partial(sustained.run, name=name, postgres=True), "the same on PostgreSQL")
-        for name in sustained.WORKLOADS
-    },
     "soak": (soak.run, "an hour of mixed jobs at half their sustainable rate, with retention"),
     "pg-soak": (partial(soak.run, postgres=True), "the same on PostgreSQL"),
     "pg-sharing": (sharing.run, "each of four nodes' share of the calls, and the database's CPU"),
-    "layouts": (layouts.run, "prototypes of other tables for executions, in plain SQL"),
-    "pg-layouts": (partial(layouts.run, postgres=True), "the same on PostgreSQL"),
     "age": (growth.age, "400 days of history against one: idle, the UI's requests, fires"),
     "pg-age": (partial(growth.age, postgres=True), "the same on PostgreSQL"),
     "active-jobs": (growth.active_jobs, "CPU per fire of 1,000,000 recurring jobs against 1,000"),
     "pg-active-jobs": (partial(growth.active_jobs, postgres=True), "the same on PostgreSQL"),
     "footprint": (idle.footprint, "memory of an idle node with 1,000 jobs"),
     "pg-footprint": (partial(idle.footprint, postgres=True), "the same on PostgreSQL"),
-    "simple-targets": (simple_targets.run, "another client's wait at HTTPS servers of few workers"),
-    "scaling": (scaling.run, "the same burst among 1,000 .. 1,000,000 other jobs"),
-    "pg-scaling": (scaling.on_postgres, "the same on PostgreSQL, with 1, 2 and 4 processes"),
     "pings": (watch.pings, "pings of 10,000 monitors"),
     "pg-pings": (watch.pings_on_postgres, "the same on PostgreSQL, with two processes"),
     "silence": (watch.silence, "from the end of a grace to the message, among 100,000 monitors"),
-    "pg-silence": (watch.silence_on_postgres, "the same on PostgreSQL"),
     "hooks": (hooks.run, "what watch() adds to a task of Celery or APScheduler"),
     "idle-monitors": (watch.idle, "100,000 monitors that wait"),
     "sources": (sources.run, "an inventory of 5,000 entries: new, unchanged and rescheduled"),
     "pg-sources": (partial(sources.run, postgres=True), "the same on PostgreSQL"),
     "kubernetes": (kubernetes.run, "the watcher of 5,000 CronJobs with their Jobs"),
-    "idle-runners": (runners.idle, "1,000 runners that wait for commands"),
-    "pg-idle-runners": (runners.idle_on_postgres, "the same on PostgreSQL"),
     "periods": (periods.run, "the grid of 20 jobs by 60 periods, after a day and after 400"),
     "pg-periods": (partial(periods.run, postgres=True), "the same on PostgreSQL"),
     "undone": (periods.run_undone, "the first page of 100,000 entries of undone work"),
     "pg-undone": (partial(periods.run_undone, postgres=True), "the same on PostgreSQL"),
-    "rehearsal": (rehearsal.run, "the coming year of 10,000 jobs, before and after a change"),
-    "reliability": (reliability.run, "a report of 10,000 jobs, and the CPU of counting for it"),
-    "pg-reliability": (reliability.on_postgres, "the same on PostgreSQL"),
-    "pg-history": (history.run, "queries among ten million executions"),
-    "ui": (ui.run, "the web UI in Chromium: its first view, and lists of 1,000 and 100,000"),
     "versions": (versions.run, "CPU time beside the version given with --baseline"),
     "pg-versions": (partial(versions.run, postgres=True), "the same on PostgreSQL"),
     "profile": (profiles.run, "CPU per fire by stage, on SQLite"),
@@ -144,9 +90,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
 ASKED_FOR = frozenset(
     name
     for name in WORKLOADS
-    if name.removeprefix("pg-").startswith(
-        ("profile", "versions", "sustained", "age", "layouts", "soak")
-    )
+    if name.removeprefix("pg-").startswith(("profile", "versions", "age", "soak"))
 )
 """These do not run by default: they take long, inspect a process or need another version."""
 
@@ -157,7 +101,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         prog="python -m bench",
         description="Measures Tocsin from outside: real processes, a real receiver.",
-        epilog=f"workloads (by default not sustained, age, versions, profile):\n{listing}\n\n"
+        epilog=f"workloads (by default not soak, age, versions, profile):\n{listing}\n\n"
         "How to read it: bench/README.md",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
@@ -186,15 +130,7 @@ def main() -> None:
         action="append",
         default=[],
         metavar="N",
-        help="jobs for scaling and active-jobs, beside 1,000 to compare with; can be repeated",
-    )
-    parser.add_argument(
-        "--processes",
-        type=int,
-        action="append",
-        default=[],
-        metavar="N",
-        help="processes for pg-burst and pg-scaling (1, 2 and 4); can be repeated",
+        help="jobs for active-jobs, beside 1,000 to compare with; can be repeated",
     )
     parser.add_argument(
         "--baseline", metavar="VERSION", help="for versions: a commit, or the path of a tocsin"
@@ -230,7 +166,6 @@ def main() -> None:
             kind=options.kind,
             flamegraphs=options.flamegraphs,
             sizes=tuple(sorted(options.size)),
-            processes=tuple(options.processes),
         )
         for name in options.workloads or [one for one in WORKLOADS if one not in ASKED_FOR]:
             workload, _ = WORKLOADS[name]

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from tests.support.process import now_ms, rfc3339, wait_until
 
-from bench import baselines, baselines_postgres
+from bench import baselines
 from bench.context import AnyReceiver, Bench
 from bench.jobs import MIX, Extra, target
 from bench.nodes import Cluster, sleep_until
@@ -21,8 +21,6 @@ RESTART = 5.0
 
 CREATED = 2_500
 """Jobs in a second that are created at least; creating more slowly fails the run."""
-
-PROCESSES = (1, 2, 4)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -72,56 +70,6 @@ def run(bench: Bench) -> list[Figure]:
         figures.add("CPU per arrival, receiver", "µs", burst.receiver_cpu * 1e6)
         figures.add("first call after the instant", "ms", burst.first * 1e3)
     return figures.all()
-
-
-def on_postgres(bench: Bench) -> list[Figure]:
-    """The same on PostgreSQL, with more and more processes, after one on SQLite to compare."""
-    jobs = bench.burst_size
-    by_count = {
-        count: Figures(f"burst of {jobs:,}, PostgreSQL, {count} process{'es' * (count > 1)}")
-        for count in bench.processes or PROCESSES
-    }
-    for number in range(bench.runs):
-        bench.say(f"pg-burst {number + 1}/{bench.runs}: the baselines")
-        rows = baselines_postgres.executions(bench.database(), jobs)
-        with bench.receiver() as receiver, bench.cluster() as cluster:
-            sqlite = measure(cluster, receiver, jobs)
-        for count, figures in by_count.items():
-            bench.say(f"pg-burst {number + 1}/{bench.runs}: {jobs:,} jobs, {count} processes")
-            with (
-                bench.receiver() as receiver,
-                bench.cluster(postgres=True, processes=count) as cluster,
-            ):
-                burst = measure(cluster, receiver, jobs)
-            rate = jobs / burst.recorded
-            figures.add(
-                "durable fires", "/s", rate, baseline_name="raw psycopg rows", baseline=rows.rate
-            )
-            figures.add(
-                "durable fires, against SQLite",
-                "/s",
-                rate,
-                baseline_name="burst on SQLite",
-                baseline=jobs / sqlite.recorded,
-            )
-            figures.add("calls until the last arrival", "/s", jobs / burst.last)
-            figures.add(
-                "CPU per fire, nodes",
-                "µs",
-                burst.node_cpu * 1e6,
-                baseline_name="burst on SQLite",
-                baseline=sqlite.node_cpu * 1e6,
-            )
-            figures.add(
-                "CPU per fire, PostgreSQL",
-                "µs",
-                burst.database_cpu * 1e6,
-                baseline_name="raw psycopg rows",
-                baseline=rows.database_cpu * 1e6,
-            )
-            figures.add("CPU per arrival, receiver", "µs", burst.receiver_cpu * 1e6)
-            figures.add("first call after the instant", "ms", burst.first * 1e3)
-    return [figure for figures in by_count.values() for figure in figures.all()]
 
 
 def measure(

@@ -41,9 +41,7 @@ class Bench:
     flamegraphs: Path | None = None
     """Where profiles are drawn; ``None``: nowhere."""
     sizes: tuple[int, ...] = ()
-    """Jobs in the store for the scaling law; empty: as it is."""
-    processes: tuple[int, ...] = ()
-    """Processes for bursts and the scaling law on PostgreSQL; empty: as it is."""
+    """The numbers of jobs for ``active-jobs``; empty for its default."""
     jobs: int | None = None
     """Jobs of a burst; ``None``: as it is."""
     baseline: Path | None = None

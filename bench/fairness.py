@@ -6,7 +6,6 @@ theirs too. A call that is missing at the end is late by the time for which it w
 """
 
 from collections.abc import Mapping, Sequence
-from functools import partial
 
 from tests.support.process import Receiver, now_ms, rfc3339, wait_until
 
@@ -32,23 +31,20 @@ HOSTS = 200
 """Hosts that the burst calls: all of 127.0.0.0/8 is this machine."""
 
 
-def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
+def run(bench: Bench) -> list[Figure]:
     """Measure the lone jobs beside a burst."""
     count = 10_000 if bench.quick else 100_000
-    title = f"burst of {count:,} to {HOSTS} hosts" + (", PostgreSQL" if postgres else "")
+    title = f"burst of {count:,} to {HOSTS} hosts"
     figures = Figures(title)
     for number in range(bench.runs):
         bench.say(f"fairness {number + 1}/{bench.runs}: {title}")
         with (
             bench.slow_receiver() as quiet,
             bench.slow_receiver(host="0.0.0.0") as loud,
-            bench.cluster(postgres=postgres) as cluster,
+            bench.cluster() as cluster,
         ):
             _one_run(figures, cluster, quiet, loud, count)
     return figures.all()
-
-
-on_postgres = partial(run, postgres=True)
 
 
 def _one_run(

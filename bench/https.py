@@ -15,10 +15,9 @@ from bench import hosts
 from bench.context import Bench
 from bench.hosts import Hosts, Request
 from bench.nodes import sleep_until
-from bench.peers.own import Tocsin, TocsinPostgres
 from bench.peers.peer import Peer, Running, Setup
 from bench.peers.program import PeerError, peak_memory_mb, reset_peak_memory
-from bench.report import Figure, Figures, percentile
+from bench.report import percentile
 
 HOSTS = 500
 
@@ -64,21 +63,6 @@ MEASURES = {
     "lone_p50": ("lone jobs p50", "ms"),
     "lone_p99": ("lone jobs p99", "ms"),
 }
-
-
-def run(bench: Bench, name: str, *, postgres: bool = False) -> list[Figure]:
-    """Measure Tocsin under one of the workloads."""
-    workload, peer = WORKLOADS[name], TocsinPostgres() if postgres else Tocsin()
-    figures = Figures(f"HTTPS, {workload.title}" + ", PostgreSQL" * postgres)
-    for number in range(bench.runs):
-        bench.say(f"{name} {number + 1}/{bench.runs}")
-        values = measure(peer, bench, peer.options({}), workload)
-        if values["missing"] or values["double"]:
-            raise RuntimeError(f"{values['missing']} calls are missing, {values['double']} double")
-        for key, (label, unit) in MEASURES.items():
-            if key in values:
-                figures.add(label, unit, values[key])
-    return figures.all()
 
 
 def measure(

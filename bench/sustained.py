@@ -22,21 +22,13 @@ from bench.https import HOSTS
 from bench.jobs import Steady
 from bench.nginx import Nginx
 from bench.nodes import sleep_until
-from bench.peers.own import OwnRunning, Tocsin, TocsinPostgres
+from bench.peers.own import OwnRunning
 from bench.peers.peer import Peer, Running, Setup
 from bench.peers.program import PeerError
-from bench.report import Figure, Figures, percentile
+from bench.report import percentile
 
 WORKLOADS = {"sustained": "plain HTTP", "sustained-https": "HTTPS to 500 hosts"}
 
-MEASURES = {
-    "rate": ("calls", "/s"),
-    "cpu_us": ("CPU per call", "µs"),
-    "store_us": ("of that in the database server", "µs"),
-    "p50": ("start delay p50", "ms"),
-    "p99": ("start delay p99", "ms"),
-    "deleted": ("deleted by retention", "runs"),
-}
 
 LIMIT = 1_000
 """Milliseconds that the start delay must stay under at p99."""
@@ -91,15 +83,6 @@ def sizes(options: Any) -> dict[str, Any]:
         "rate": options.rate,
         "executions": options.executions or (40_000 if options.quick else 5_000_000),
     }
-
-
-def run(bench: Bench, name: str, *, postgres: bool = False) -> list[Figure]:
-    """Measure Tocsin, once: the search has several runs already."""
-    peer = TocsinPostgres() if postgres else Tocsin()
-    figures = Figures(f"sustained, {WORKLOADS[name]}" + ", PostgreSQL" * postgres)
-    for key, value in measure(name, peer, bench, peer.options({})).items():
-        figures.add(*MEASURES[key], value)
-    return figures.all()
 
 
 def measure(name: str, peer: Peer, bench: Bench, options: Mapping[str, Any]) -> dict[str, float]:

@@ -69,13 +69,13 @@ def pings(bench: Bench, *, postgres: bool = False) -> list[Figure]:
     return figures.all()
 
 
-def silence(bench: Bench, *, postgres: bool = False) -> list[Figure]:
+def silence(bench: Bench) -> list[Figure]:
     """From the end of a monitor's grace to the arrival of the message, among many others."""
     size = 10_000 if bench.quick else 100_000
-    figures = Figures(f"silence{_where(postgres)}, {size:,} monitors")
+    figures = Figures(f"silence, {size:,} monitors")
     for number in range(bench.runs):
         bench.say(f"silence {number + 1}/{bench.runs}: {size:,} monitors")
-        with bench.cluster(postgres=postgres) as cluster, bench.receiver() as receiver:
+        with bench.cluster() as cluster, bench.receiver() as receiver:
             _add_channels(cluster, receiver)
             ends: dict[int, Millis] = {}
 
@@ -115,11 +115,6 @@ def idle(bench: Bench) -> list[Figure]:
 def pings_on_postgres(bench: Bench) -> list[Figure]:
     """The same with two processes on PostgreSQL."""
     return pings(bench, postgres=True)
-
-
-def silence_on_postgres(bench: Bench) -> list[Figure]:
-    """The same on PostgreSQL."""
-    return silence(bench, postgres=True)
 
 
 def _where(postgres: bool) -> str:

@@ -32,7 +32,7 @@ def test_rolling_restart(
 ) -> None:
     """Each node hands its claims over as it stops: no call is missing or made twice.
 
-    A claim that it kept would wait for the long lease. `bench pg-restart` measures the lateness.
+    A claim that it kept would wait for the long lease.
     """
     them: Cluster = cluster(env=LONG_LEASES)
     them.start(3)
