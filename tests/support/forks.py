@@ -204,7 +204,8 @@ def _main() -> None:
         importlib.import_module(name)
     del sys.path[0]  # The checkout, which `tocsin` would not search.
     # Results that every start would compute again, and that no setting changes.
-    sys.modules["tocsin.cli.main"]._build_root_command()
+    for command in sys.modules["tocsin.cli.main"]._build_root_command().commands.values():
+        list(getattr(command, "commands", {}).values())  # A command is built at its first look-up.
     serve = sys.modules["tocsin.cli.host.serve"]
     serve.build_serve_command = cache(serve.build_serve_command)
     serve.build_serve_command().make_context("serve", [])

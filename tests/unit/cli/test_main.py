@@ -242,6 +242,30 @@ def test_commands_import_only_what_they_need(
 
 
 @pytest.mark.slow
+def test_jobs_list_does_not_load_other_commands(api: FakeApi) -> None:
+    api.on("GET", "/jobs", {"items": [], "next_cursor": None})
+    code = (
+        "import atexit, sys\nfrom tocsin.__main__ import main\n"
+        "atexit.register(lambda: print(*(name for name in sys.modules if sys.modules[name])))\n"
+        "main()"
+    )
+    command = [sys.executable, "-c", code, "jobs", "list", "--server", api.url]
+    loaded = set(subprocess.run(command, capture_output=True, text=True, check=True).stdout.split())
+    assert "tocsin.cli.jobs.commands" in loaded
+    others = (
+        "access",
+        "alerts",
+        "apply.command",
+        "cluster",
+        "executions",
+        "host.serve",
+        "monitors",
+    )
+    assert not loaded & {f"tocsin.cli.{name}" for name in others}
+    assert not loaded & {"asyncio", "click", "pydantic", "pygments", "tocsin.domain.schedule"}
+
+
+@pytest.mark.slow
 def test_a_pipe_that_is_closed_early_is_not_an_error(api: FakeApi) -> None:
     api.on("GET", "/executions", {"items": [an_execution()] * 5_000, "next_cursor": None})
     command = f'"{sys.executable}" -c "$PROGRAM" executions list --json -n 5000 | head -n 1'

@@ -131,10 +131,15 @@ def _get_subcommands(group: Any) -> Any:
     return getattr(group, "commands", {})
 
 
+def get_all_params(command: Any) -> Any:
+    """Return a command's options and arguments, including ``--help``."""
+    # The help option is created once and cached, so the context must supply its names.
+    return command.get_params(typer.Context(command, help_option_names=HELP_OPTIONS))
+
+
 def hide_flag_metavars(command: Any) -> None:
     """In a command's help, show no value placeholder for options that take no value."""
-    # The help option is created once and cached, so the context must supply its names.
-    for option in command.get_params(typer.Context(command, help_option_names=HELP_OPTIONS)):
+    for option in get_all_params(command):
         if getattr(option, "is_flag", False) and option.metavar is None:
             option.metavar = ""
 

@@ -2,13 +2,13 @@
 
 from typing import Any
 
+from tocsin.cli.common.lazy_commands import visit_subcommands
 from tocsin.standalone.repeats import warn_about_repeats
 
 
 def add_repeat_warnings(command: Any) -> None:
     """Make a command and its subcommands warn if an option that takes one value gets several."""
-    for subcommand in getattr(command, "commands", {}).values():
-        add_repeat_warnings(subcommand)
+    visit_subcommands(command, lambda _, subcommand: add_repeat_warnings(subcommand))
     make_plain_parser = command.make_parser
 
     def make_parser(ctx: Any) -> Any:

@@ -9,6 +9,7 @@ from typing import Annotated, Any
 import typer
 
 from tocsin.cli.common.help_summaries import SUMMARIES, Summary
+from tocsin.cli.common.lazy_commands import visit_subcommands
 
 HELP_ALL = "--help-all"
 
@@ -22,8 +23,7 @@ def add_short_help(command: Any, path: str = "") -> None:
 
     ``path`` is the words after ``tocsin`` that name the command.
     """
-    for name, subcommand in getattr(command, "commands", {}).items():
-        add_short_help(subcommand, f"{path} {name}".lstrip())
+    visit_subcommands(command, lambda name, child: add_short_help(child, f"{path} {name}".lstrip()))
     command.params.append(_help_all_option())
     if summary := SUMMARIES.get(path):
         format_all = command.format_help

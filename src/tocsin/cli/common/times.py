@@ -6,7 +6,6 @@ from datetime import UTC, datetime, timedelta, tzinfo
 
 from tocsin.domain.duration import parse_duration
 from tocsin.domain.instant import DAY, Millis, format_instant, parse_instant
-from tocsin.domain.schedule.zone_rules import local_rules
 
 _RELATIVE = re.compile(r"(?:in\s|\+)\s*(\S.*)", re.IGNORECASE)
 _CLOCK = re.compile(r"(\d{1,2}):(\d\d)(?::(\d\d))?")
@@ -56,6 +55,8 @@ def load_zone(name: str | None) -> tzinfo | None:
     """Load a time zone by name (``None``: local time); raise ``ValueError`` if it is unknown."""
     if name is None:
         return None
+    from tocsin.domain.schedule.zone_rules import local_rules  # Loads all of `schedule`.
+
     try:
         return local_rules().load_zone(name)
     except (KeyError, ValueError) as error:

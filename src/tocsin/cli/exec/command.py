@@ -15,9 +15,6 @@ from tocsin.cli.jobs.definition import without_none
 
 MONITOR = "Monitor"
 
-CONTEXT = {"allow_interspersed_args": False}
-"""Makes typer pass everything after the wrapped command's name to that command."""
-
 
 def exec_command(
     *,

@@ -1,6 +1,6 @@
-"""Imports of libraries without the parts that a server process never uses.
+"""Imports of libraries without the parts that the ``tocsin`` program never uses.
 
-Only ``tocsin serve`` does this: a program that embeds a node may need those parts.
+Only its entry points do this: a program that embeds a node or a client may need those parts.
 """
 
 import sys
@@ -18,6 +18,14 @@ def import_lean_libraries() -> None:
     _block_imports(*_UNUSED_MODULES)
     _import_structlog_without_extras()
     _import_fastapi_without_validators()
+
+
+def block_httpx_command_line() -> None:
+    """Keep httpx from loading its own command line, with Click, Pygments and much of Rich.
+
+    It does so whenever they are installed, and has no setting against it.
+    """
+    _block_imports("httpx._main")
 
 
 def _block_imports(*names: str) -> list[str]:

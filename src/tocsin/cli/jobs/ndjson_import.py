@@ -1,6 +1,5 @@
 """The ``tocsin jobs import`` command, which streams jobs from an NDJSON file to the server."""
 
-import asyncio
 import json
 import shlex
 import time
@@ -47,6 +46,8 @@ def import_jobs(
     Jobs are stored as they arrive. Rejected lines are reported by number. Unlike 'apply', it never
     changes an existing job.
     """
+    import asyncio  # Slow to load, and no other `jobs` command needs it.
+
     from tocsin.cli.files.line_input import open_unbuffered, read_chunks
 
     with open_unbuffered(file) as source, connect(server) as client:
@@ -118,6 +119,8 @@ class JobImport:
 
     async def run(self, body: AsyncIterator[bytes]) -> None:
         """Upload the jobs; raise ``CommandFailed`` if the server's response is cut short."""
+        import asyncio
+
         from tocsin.cli.remote.duplex import StreamInterrupted, stream_response_lines
 
         headers = {"Content-Type": "application/x-ndjson", "Idempotency-Key": self._key}
