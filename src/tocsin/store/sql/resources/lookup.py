@@ -6,6 +6,7 @@ from functools import cache
 from sqlalchemy import Connection, Executable, bindparam, literal, literal_column, null, select
 
 from tocsin.store.port.documents import Document, DocumentKind
+from tocsin.store.sql.common.bulk_query import BulkQuery
 from tocsin.store.sql.common.json_fields import JsonField
 from tocsin.store.sql.common.rows import load_json, sanitize_text
 from tocsin.store.sql.resources.owner_records import load_record
@@ -23,14 +24,25 @@ def index_documents(
     conn: Connection, namespace: str | None, kind: DocumentKind, field: str | None = None
 ) -> dict[tuple[str, str], str | None]:
     """Implement ``DocumentStore.index_documents``."""
-    value = null() if field is None else JsonField(documents.c.data, literal_column(f"'{field}'"))
-    query = select(documents.c.namespace, documents.c.name, value).where(
-        documents.c.kind == kind.value
-    )
-    if namespace is not None:
-        query = query.where(documents.c.namespace == sanitize_text(namespace))
-    rows = conn.execute(query.order_by(documents.c.namespace, documents.c.name))
+    query = _select_index(field, is_namespaced=namespace is not None)
+    rows = query.all(conn, {"of": kind.value, "space": sanitize_text(namespace or "")})
     return {(space, name): text for space, name, text in rows}
+
+
+@cache
+def _select_index(field: str | None, *, is_namespaced: bool) -> BulkQuery:
+    # Appending nothing keeps SQLite from returning an object as nested JSON.
+    value = (
+        null()
+        if field is None
+        else JsonField(documents.c.data, literal_column(f"'{field}'")).concat("")
+    )
+    query = select(documents.c.namespace, documents.c.name, value.label("value")).where(
+        documents.c.kind == bindparam("of")
+    )
+    if is_namespaced:
+        query = query.where(documents.c.namespace == bindparam("space"))
+    return BulkQuery(query)
 
 
 @cache
