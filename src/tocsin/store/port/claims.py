@@ -97,6 +97,14 @@ class ClaimRequest:
             return True
         return not (self.ahead_limit or self.yielding)
 
+    @property
+    def overtakes(self) -> bool:
+        """Whether the request runs before the queued writes of a store with a single writer.
+
+        Another namespace's writes could otherwise use up the time by which fires are claimed ahead.
+        """
+        return self.is_urgent or (self.is_shared and not self.yielding)
+
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class ClaimResult:

@@ -233,12 +233,12 @@ class PostgresDatabase:
         migrations.require_current_schema(conn, self.name)
 
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
-        """Run a write transaction; each ``kind`` of write but ``bulk`` has its own threads."""
+        """Run a write transaction on one of the ``THREADS`` for its ``kind``."""
         if kind == "lease":
             return await self._watchdog.watch(self._write_lease(work))
         run = partial(self._write_with_retries, work, kind == "urgent")
         if kind != "bulk":
-            return await self._run(kind, run)
+            return await self._run("engine" if kind == "ahead" else kind, run)
         async with self._bulk_turn:  # A ping then waits for the locks of at most one.
             return await self._run("user", run)
 

@@ -33,7 +33,7 @@ from tocsin.store.replicated.roster import CLUSTER, ClusterIdentity, Leader, enc
 from tocsin.store.replicated.session import ReplicaUnusable
 from tocsin.store.replicated.status import ReplicaOptions, ReplicaStatus
 from tocsin.store.replicated.writer import GroupWriter
-from tocsin.store.sql.common.base import WriteKind
+from tocsin.store.sql.common.base import OVERTAKING, WriteKind
 from tocsin.store.sqlite.threads import BlockingRunner
 
 log = structlog.stdlib.get_logger("tocsin.cluster")
@@ -162,7 +162,7 @@ class Replica:
         """Run a write transaction; raises ``NotLeader`` if this node is not the leader."""
         if not self.status.is_leader:
             raise NotLeader("this node does not lead")
-        done = self._writer.add(work, first=kind in {"urgent", "lease"})
+        done = self._writer.add(work, first=kind in OVERTAKING)
         self.status.notify_waiters()
         return await done
 

@@ -11,7 +11,7 @@ from sqlalchemy import Connection
 
 from tocsin.domain.instant import Millis
 from tocsin.store import migrations
-from tocsin.store.sql.common.base import WriteKind
+from tocsin.store.sql.common.base import OVERTAKING, WriteKind
 from tocsin.store.sql.store import SqlStore
 from tocsin.store.sqlite.engine import MEMORY, ConnectionPool
 from tocsin.store.sqlite.schema import copy_empty_database
@@ -68,13 +68,13 @@ class _SqliteDatabase:
             migrations.require_current_schema(conn, self._connections.path)
 
     async def write(self, work: Callable[[Connection], T], kind: WriteKind = "user") -> T:
-        """Run a write transaction. Queued writes are short, so the engine needs no priority."""
+        """Run a write transaction."""
         write = partial(self._connections.write, work, requested_at=time.monotonic())
         if kind == "bulk":
             # The queue stays first in, first out, so neither small nor bulk writes can starve.
             async with self._bulk_turn:
                 return await self._runner.write(write)
-        return await self._runner.write(write, first=kind in {"urgent", "lease"})
+        return await self._runner.write(write, first=kind in OVERTAKING)
 
     async def read(self, work: Callable[[Connection], T]) -> T:
         """Run a read-only transaction."""

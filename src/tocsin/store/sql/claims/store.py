@@ -55,7 +55,7 @@ class SqlClaims(StoreBase, ClaimStore):
     async def claim(self, request: ClaimRequest, plan: Planner) -> ClaimResult:
         return await self._write(
             lambda tx: claim_due_work(tx, request, plan),
-            "urgent" if request.is_urgent else "engine",
+            "urgent" if request.is_urgent else "ahead" if request.overtakes else "engine",
         )
 
     @override

@@ -20,13 +20,17 @@ P = ParamSpec("P")
 S = TypeVar("S", bound="StoreBase")
 
 
-WriteKind: TypeAlias = Literal["bulk", "user", "engine", "urgent", "lease"]
+WriteKind: TypeAlias = Literal["bulk", "user", "engine", "ahead", "urgent", "lease"]
 """Decides which queue a write waits in.
 
 Writes of the scheduling ``engine`` must not wait long behind ``user`` writes. Short ``urgent``
 writes and ``lease`` renewals go ahead of all queued writes. A ``bulk`` write is a user's write
 of megabytes, or a step of one; on SQLite, other writes wait for at most one of those.
+A short claim ``ahead`` of time is urgent with a single writer, and otherwise an ``engine`` write.
 """
+
+OVERTAKING: frozenset[WriteKind] = frozenset({"ahead", "urgent", "lease"})
+"""The writes that a single writer takes first."""
 
 
 class Database(Protocol):
