@@ -55,7 +55,7 @@ async def count_new_rows(store):
 async def test_every_operation_is_finished(api, is_raised):
     store = api.store
     kinds = {operation.kind for operation in await store.list_operations()}
-    assert kinds == set(OperationKind) - {OperationKind.JOB_BATCH}
+    assert kinds == set(OperationKind) - {OperationKind.JOB_BATCH, OperationKind.AUDIT}
     if is_raised:
         assert await store.raise_format()
     await take_steps(store, NOW)

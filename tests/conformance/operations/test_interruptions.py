@@ -20,6 +20,8 @@ async def site(request, tmp_path, monkeypatch):
     monkeypatch.setattr("tocsin.store.sql.calendars.outdated_users.MAX_WRITE_COST", 1)
     for name in ("MAX_REVISED", "MIN_REVISED"):
         monkeypatch.setattr(f"tocsin.store.sql.changes.job_changes.{name}", 2)
+    for name in ("MAX_AT_ONCE", "PAGE"):
+        monkeypatch.setattr(f"tocsin.store.sql.access.audit_steps.{name}", 2)
     staged_batches.stage_each_job(monkeypatch)
     store = InMemory() if request.param == "sqlite" else make_store(request.param, tmp_path)
     if request.param != "sqlite":
@@ -86,6 +88,16 @@ async def parent_edit(site, api):
     await create_family(site, 5)
     request = site.patch("load", name="renamed", schedule=EARLIER)
     return request, observe, ([(["renamed"], "2027-01-12T00:30:00Z")] * 5, 6)
+
+
+async def audit(site, api):
+    async def observe():
+        entries = await items(api, f"{API}/audit", action="job.update")
+        return sorted((entry["subject"]["name"], entry["after"].get("via")) for entry in entries)
+
+    names = await create_family(site, 6)
+    expected = sorted([("load", None), *((name, "job load") for name in names)])
+    return site.patch("load", schedule=EARLIER), observe, expected
 
 
 async def follower_start(site, api):

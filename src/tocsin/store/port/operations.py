@@ -27,6 +27,8 @@ class OperationKind(StrEnum):
     """Creates the runs of a parent's followers, after its success."""
     WAKEUP = "wakeup"
     """Has the waiting runs checked that one transaction has affected. Its subject is random."""
+    AUDIT = "audit"
+    """Inserts a page of a change's audit entries. Its subject is the id of the first."""
 
 
 class Operation(NamedTuple):

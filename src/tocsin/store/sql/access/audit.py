@@ -9,6 +9,7 @@ from tocsin.domain.access.audit import AuditEntry
 from tocsin.domain.instant import Millis
 from tocsin.store.port import AuditQuery, Page
 from tocsin.store.port.access import ActionQuery
+from tocsin.store.sql.access.audit_steps import set_excess_aside
 from tocsin.store.sql.access.namespace_guard import find_wrong_namespace
 from tocsin.store.sql.access.rows import audit_from_row, audit_row
 from tocsin.store.sql.access.tables import (
@@ -42,7 +43,9 @@ def write_audits(
     for entries, namespaces in requests:
         if error := find_wrong_namespace((entry.namespace for entry in entries), namespaces):
             raise error
-    if rows := [audit_row(entry) for entries, _ in requests for entry in entries]:
+    if rows := [
+        audit_row(entry) for entries, _ in requests for entry in set_excess_aside(tx, entries)
+    ]:
         tx.statements.insert_audit(tx.conn, rows)
 
 

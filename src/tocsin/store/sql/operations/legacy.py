@@ -10,6 +10,7 @@ PREFIXES = {
     OperationKind.PARENT_EDIT: "dependency_work/edit/",
     OperationKind.FOLLOWER_START: "dependency_work/start/",
     OperationKind.WAKEUP: "dependency_work/wakeup/",
+    OperationKind.AUDIT: "audit_page/",
 }
 
 

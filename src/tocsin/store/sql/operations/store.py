@@ -8,6 +8,7 @@ from typing_extensions import override
 from tocsin.domain.executions.model import Execution
 from tocsin.domain.instant import Millis
 from tocsin.store.port.operations import Operation, OperationKind, OperationStore
+from tocsin.store.sql.access.audit_steps import insert_audit_page
 from tocsin.store.sql.calendars.store import SqlCalendarEdits
 from tocsin.store.sql.common.base import read_method
 from tocsin.store.sql.dependencies.edited_parents import continue_parent_edit
@@ -37,6 +38,8 @@ class SqlOperations(SqlJobs, SqlCalendarEdits, OperationStore):
                 await self._write(lambda tx: continue_start(tx, operation, now), "bulk")
             case OperationKind.WAKEUP:
                 await self._db.write(lambda conn: continue_wakeup(conn, operation, now), "bulk")
+            case OperationKind.AUDIT:
+                await self._write(lambda tx: insert_audit_page(tx, operation), "bulk")
             case _:
                 assert_never(operation.kind)
         return ()
