@@ -96,6 +96,11 @@ class Backlog:
         """Called when ``behind`` has changed."""
 
     @property
+    def is_lagging(self) -> bool:
+        """Whether the node is saturated, or will be if its backlog lasts."""
+        return self._saturated_for > 0
+
+    @property
     def saturation(self) -> Saturation | None:
         """The node's lasting backlog, unless it is due to a slow target or a job at its limit."""
         if self._saturated_for < SATURATED_AFTER:

@@ -8,13 +8,14 @@ from tocsin.domain.access.permissions import DEFAULT_NAMESPACE
 from tocsin.domain.components import problem as kinds
 from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.problem import Problem
-from tocsin.domain.components.saturation import describe_saturation
 from tocsin.domain.instant import Millis
 from tocsin.domain.secrets.references import SIGNING
 from tocsin.engine.engine import Engine
 from tocsin.engine.maintenance.components import PUBLISHED_AS, ComponentWatcher
 from tocsin.node.certificates import CertificateFiles, check_stored_certificates
+from tocsin.node.databases import database_kind
 from tocsin.node.outbound import OutboundComponents
+from tocsin.node.saturation import SaturationCheck
 from tocsin.node.settings import Settings
 from tocsin.node.sqs_inputs import FailingQueues, check_consumers
 from tocsin.node.sso import check_role_rules
@@ -65,7 +66,12 @@ def add_checks(
     watcher.node_checks += [
         lambda _: refused_rules,
         partial(_check_recorder, engine, settings),
-        partial(_check_saturation, engine, settings),
+        SaturationCheck(
+            engine.dispatcher.backlog,
+            lambda: engine.dispatcher.in_flight / settings.max_in_flight,
+            node=settings.node_name,
+            scales_out=database_kind(settings.database) == "postgresql",
+        ),
         partial(_check_retention, engine),
         lambda at: check_consumers(out.sqs_consumers if engine.is_leader else (), at),
         lambda _: check_secrets(settings, out.vault.external, out.vault.undecryptable),
@@ -118,12 +124,6 @@ def _check_recorder(engine: Engine, settings: Settings, _now: Millis) -> Iterato
             "reported. Run `tocsin doctor`, and look for the error in the node's log. "
             "Restart the node only as a last resort: that loses the results, and may repeat runs.",
         )
-
-
-def _check_saturation(engine: Engine, settings: Settings, _now: Millis) -> list[Problem]:
-    if (saturation := engine.dispatcher.backlog.saturation) is None:
-        return []
-    return describe_saturation(settings.node_name, saturation.lag, saturation.namespaces)
 
 
 def _check_retention(engine: Engine, _now: Millis) -> Iterator[Problem]:

@@ -42,6 +42,8 @@ def test_a_lasting_backlog_opens_an_incident_that_names_its_cause_and_ends_by_it
             True,
         )
         assert "they wait for over a minute" in whole["cause"]
+        assert whole["cause"].endswith("It is limited by its number of concurrent calls")
+        assert whole["remedy"].startswith("Raise TOCSIN_MAX_IN_FLIGHT. ")
         assert (cause["name"], cause["namespace"]) == ("node-1/shop", "shop")
         assert (site.events(), site.events("shop")) == (["opened"], ["opened"])
         assert "shop" not in json.dumps([await site.incidents(), site.messages["ops"]])
