@@ -11,6 +11,7 @@ from pathlib import Path
 
 from bench import (
     burst,
+    cli,
     client,
     cluster,
     commands,
@@ -43,6 +44,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "features": (features.run, "1,500 runs a second with overlap, pools, parents or failures"),
     "pg-features": (partial(features.run, postgres=True), "the same on PostgreSQL"),
     "lateness": (lateness.run, "1,000 jobs every second for 20 s, a millisecond apart"),
+    "cli": (cli.run, "`tocsin jobs list` and a one-job `apply`, also beside --baseline"),
     "client": (client.run, "Tocsin's HTTP client and others, POSTs over connections that are kept"),
     "client-tls": (client.over_tls, "the same over TLS, and with a connection for each call"),
     "pg-lateness": (lateness.on_postgres, "1,000 jobs every second on two nodes on PostgreSQL"),
@@ -61,7 +63,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-heavy": (partial(heavy.run, postgres=True), "the same on PostgreSQL"),
     "soak": (soak.run, "an hour of mixed jobs at half their sustainable rate, with retention"),
     "pg-soak": (partial(soak.run, postgres=True), "the same on PostgreSQL"),
-    "pg-sharing": (sharing.run, "each of four nodes' share of the calls, and the database's CPU"),
+    "pg-sharing": (sharing.run, "one, two and ten nodes: their shares of the calls, and CPU"),
     "age": (growth.age, "400 days of history against one: idle, the UI's requests, fires"),
     "pg-age": (partial(growth.age, postgres=True), "the same on PostgreSQL"),
     "active-jobs": (growth.active_jobs, "CPU per fire of 1,000,000 recurring jobs against 1,000"),
@@ -139,6 +141,13 @@ def main() -> None:
     parser.add_argument(
         "--kind", choices=features.KINDS, help="jobs for features (all) and profile-steady (plain)"
     )
+    parser.add_argument(
+        "--phase",
+        action="append",
+        default=[],
+        metavar="NAME",
+        help="a phase of heavy to run after its first (all); can be repeated",
+    )
     sustained.add_options(parser)
     options = parser.parse_args()
     unknown = [name for name in options.workloads if name not in WORKLOADS]
@@ -164,6 +173,7 @@ def main() -> None:
             program=options.program and versions.program(options.program, Path(home)),
             **sustained.sizes(options),
             kind=options.kind,
+            phases=tuple(options.phase),
             flamegraphs=options.flamegraphs,
             sizes=tuple(sorted(options.size)),
         )

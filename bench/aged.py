@@ -178,8 +178,9 @@ def copy_to_postgres(bench: Bench, past: History) -> str:
     if key not in bench.built:
         bench.say("copying them to PostgreSQL")
         url = bench.server.create()
+        tocsin = [bench.program] if bench.program else tocsin_command()
         subprocess.run(
-            [*tocsin_command(), "database", "copy", f"sqlite:///{past.file}", url],
+            [*tocsin, "database", "copy", f"sqlite:///{past.file}", url],
             env=clean_environment({"TOCSIN_SECRET_KEY": MASTER_KEY}),
             stdout=subprocess.DEVNULL,
             check=True,

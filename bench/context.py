@@ -8,7 +8,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -52,8 +52,12 @@ class Bench:
     """The length of a sustained run."""
     rate: int | None = None
     """Its calls per second; ``None`` for the highest that holds."""
+    first_rate: int | None = None
+    """The rate at which the search for that begins, if not the default."""
     kind: str | None = None
     """The kind of job for ``features`` and ``profile-steady``; ``None`` for their default."""
+    phases: tuple[str, ...] = ()
+    """The phases of ``heavy`` after its first; empty for all."""
     executions: int = 5_000_000
     """The size of the history of 400 days."""
     built: dict[Any, Any] = field(default_factory=dict)
@@ -64,6 +68,14 @@ class Bench:
     def burst_size(self) -> int:
         """How many jobs a burst has."""
         return self.jobs or (2_000 if self.quick else 10_000)
+
+    @cached_property
+    def of_baseline(self) -> "Bench":
+        """The same run for the version to compare with, which writes its own history."""
+        home = Path(tempfile.mkdtemp(dir=self.home))
+        other = replace(self, home=home, program=self.baseline, built={})
+        other.server = self.server
+        return other
 
     def say(self, text: str) -> None:
         """Tell who waits what is going on, on standard error."""
@@ -108,7 +120,7 @@ class Bench:
                     os.sync()
             else:
                 if template:
-                    url = self._copy_database(str(template))
+                    url = self.copy_database(str(template))
                 else:
                     url = self.server.create() if program else self.database()
                 options = ("--processes", str(processes)) if processes > 1 else ()
@@ -145,7 +157,8 @@ class Bench:
         """The URL of a new database with empty tables."""
         return self.server.create(template=self._template)
 
-    def _copy_database(self, template: str) -> str:
+    def copy_database(self, template: str) -> str:
+        """The URL of a new copy of the database of that name."""
         name = f"copy_{time.monotonic_ns()}"
         # Since version 15, a copy goes through the write-ahead log by default.
         strategy = "STRATEGY FILE_COPY" if min(installed()) >= 15 else ""

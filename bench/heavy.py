@@ -74,9 +74,12 @@ def _one_run(bench: Bench, figures: Figures, node: Tocsin, receiver: Receiver) -
         )
         return sent.raise_for_status().json()
 
+    known = dict(phases(document, receiver.url("/loud"), scale, fetch))
+    if unknown := set(bench.phases) - known.keys():
+        raise SystemExit(f"unknown phase: {', '.join(unknown)}; choose from {', '.join(known)}")
     with observer.running():
-        for name, build in phases(document, receiver.url("/loud"), scale, fetch):
-            requests = build()
+        for name in dict.fromkeys((ORDINARY, *(bench.phases or known))):
+            requests = known[name]()
             began = now_ms()
             _send_phase(bench, loud, observer, requests)
             spans[name] = range(began, now_ms())

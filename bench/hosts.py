@@ -148,7 +148,7 @@ class Hosts:
         time.sleep(4 * nginx.FLUSH_MS / 1_000)
         found = []
         for line in self._log.read_text().splitlines():
-            job, ended, took, curve, _ = line.split(" ")
+            job, ended, took, curve, *_ = line.split(" ")
             found.append(
                 Request(
                     job=int(job),
@@ -159,13 +159,13 @@ class Hosts:
             )
         return found
 
-    def calls(self) -> Iterator[tuple[int, int, int | None]]:
-        """The job, arrival and Tocsin's fire time of each call; fast enough for millions."""
+    def calls(self) -> Iterator[tuple[int, int, int]]:
+        """The job, arrival and fire time of each call; fast enough for millions."""
         with self._log.open() as lines:
             for line in lines:
-                job, ended, took, _, execution_id = line.split()
+                job, ended, took, _, execution_id, fire = line.split()
                 arrived = int(ended.replace(".", "")) - int(took.replace(".", ""))
-                yield int(job), arrived, nginx.fire_time(execution_id)
+                yield int(job), arrived, nginx.fire_time(execution_id) or int(fire)
 
     def connections(self) -> int:
         """How many connections nginx has accepted, also those that brought no request."""
@@ -195,7 +195,7 @@ daemon off;
 pid {home}/nginx.pid;
 events {{ worker_connections 16384; }}
 http {{
-    log_format requests '$arg_job $msec $request_time $ssl_curve $http_webhook_id';
+    log_format requests '$arg_job $msec $request_time $ssl_curve $http_webhook_id $arg_fire';
     access_log {self._log} requests buffer=256k flush={nginx.FLUSH_MS}ms;
     client_body_temp_path {home}/body;
     proxy_temp_path {home}/proxy;

@@ -264,14 +264,15 @@ class Nginx:
         self._mark()
         return list(read_log(self.log_path))
 
-    def calls(self) -> Iterator[tuple[int, int, int | None]]:
-        """The job, arrival and Tocsin's fire time of each call; fast enough for millions."""
+    def calls(self) -> Iterator[tuple[int, int, int]]:
+        """The job, arrival and fire time of each call; fast enough for millions."""
         self._mark()
         with self.log_path.open(encoding="utf-8") as lines:
             for line in lines:
                 at, execution_id, rest = line.split("\t", 2)
                 if job := rest.partition("?job=")[2].partition("&")[0]:
-                    yield int(job), int(at.replace(".", "")), fire_time(execution_id)
+                    fire = fire_time(execution_id) or int(rest.rpartition("&fire=")[2])
+                    yield int(job), int(at.replace(".", "")), fire
 
     def _mark(self) -> None:
         """Wait until what has arrived until now is in the log."""

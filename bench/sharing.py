@@ -1,47 +1,52 @@
-"""How four nodes on PostgreSQL share a steady load, and what that costs the database."""
+"""How several nodes on PostgreSQL share a steady load, and what that costs.
 
-import time
+The receiver counts the calls, and one that is missing or doubled fails the run.
+"""
 
-from bench import features
+from itertools import product
+
+from tests.support.process import now_ms
+
+from bench import features, sustained
 from bench.context import Bench
+from bench.jobs import Steady
 from bench.nodes import sleep_until
 from bench.report import Figure, Figures
 
-NODES = 4
+NODES = (1, 2, 10)
 
 
 def run(bench: Bench) -> list[Figure]:
-    """Measure one node, and then four."""
-    rate, seconds = bench.rate or features.RATE, 10 if bench.quick else 30
-    figures = Figures(f"{rate:,} runs a second on {NODES} nodes")
-    for number in range(bench.runs):
-        bench.say(f"sharing {number + 1}/{bench.runs}")
-        alone, _ = _measure(bench, 1, rate, seconds)
-        cost, shares = _measure(bench, NODES, rate, seconds)
-        figures.add("smallest share of the calls (limit 15)", "%", min(shares))
-        figures.add("largest share (limit 35)", "%", max(shares))
-        figures.add(
-            "database CPU per call", "µs", cost, baseline_name="one node, limit 1.2", baseline=alone
-        )
-    return figures.all()
+    """Measure the same load on each number of nodes."""
+    rate = bench.rate or features.RATE
+    figures = {nodes: Figures(f"{rate:,} runs a second, nodes: {nodes}") for nodes in NODES}
+    for number, nodes in product(range(bench.runs), NODES):
+        bench.say(f"sharing {number + 1}/{bench.runs}, nodes: {nodes}")
+        _measure(bench, figures[nodes], nodes, rate)
+    return [figure for table in figures.values() for figure in table.all()]
 
 
-def _measure(bench: Bench, nodes: int, rate: int, seconds: int) -> tuple[float, list[float]]:
-    """Return the database's microseconds of CPU per call, and each node's percentage of calls."""
-    with bench.receiver() as receiver, bench.cluster(postgres=True, nodes=nodes) as cluster:
-        load = features.create(cluster, receiver, features.PLAIN, rate, seconds)
-        sleep_until(load.start)
-        before = cluster.database_cpu_seconds()
+def _measure(bench: Bench, figures: Figures, nodes: int, rate: int) -> None:
+    seconds = 10 if bench.quick else 30
+    with bench.fast_receiver() as receiver, bench.cluster(postgres=True, nodes=nodes) as cluster:
+        start = now_ms() + 3_000 + 4 * rate
+        load = Steady(rate=rate, start=start, seconds=sustained.WARM_UP + seconds)
+        features.create_jobs(cluster, receiver, features.PLAIN, load)
+        sleep_until(load.end - 1_000 * seconds)
+        own, server = cluster.cpu_seconds(), cluster.database_cpu_seconds()
         sleep_until(load.end)
-        cpu = cluster.database_cpu_seconds() - before
-        time.sleep(3)
+        own, server = cluster.cpu_seconds() - own, cluster.database_cpu_seconds() - server
+        sleep_until(load.end + 3_000)
         rows = cluster.query(
-            "SELECT count(*) FROM executions WHERE state = 'succeeded' "
-            "AND fire_time >= %s AND fire_time < %s GROUP BY owner",
-            load.start,
-            load.end,
+            "SELECT count(*) FROM executions WHERE fire_time < %s GROUP BY owner", load.end
         )
-    calls = [count for (count,) in rows] + [0] * (nodes - len(rows))
-    if sum(calls) != load.calls:
-        raise RuntimeError(f"{sum(calls):,} of {load.calls:,} runs have succeeded")
-    return 1e6 * cpu / load.calls, [100 * count / load.calls for count in calls]
+        failure, delays = sustained.judge(load, receiver.calls())
+    if failure:
+        raise RuntimeError(failure)
+    shares = [100 * count / load.calls for (count,) in rows] + [0] * (nodes - len(rows))
+    figures.add("calls, each made once", "", load.calls)
+    figures.add("smallest share", "%", min(shares))
+    figures.add("largest share", "%", max(shares))
+    figures.add("CPU per call, nodes", "µs", 1e6 * own / (rate * seconds))
+    figures.add("CPU per call, database", "µs", 1e6 * server / (rate * seconds))
+    figures.add("start delay p99", "ms", delays["p99"])

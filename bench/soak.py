@@ -30,7 +30,9 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
     attempt = partial(_hold, bench, postgres=postgres)
     rate = bench.rate
     if rate is None:
-        highest = sustained.highest(attempt, probe=sustained.PROBE, seconds=sustained.PROBE)
+        highest = sustained.highest(
+            attempt, probe=sustained.PROBE, seconds=sustained.PROBE, first=bench.first_rate
+        )
         rate = round(highest.values["rate"] / 2)
     seconds = PARTS * bench.seconds
     trial = attempt(rate, seconds)
@@ -62,7 +64,7 @@ def _hold(bench: Bench, rate: int, seconds: int, *, postgres: bool) -> sustained
     return sustained.Trial(failure=failure, achieved=achieved, values=values | delays)
 
 
-def _omit_retries(receiver: Nginx) -> Iterator[tuple[int, int, int | None]]:
+def _omit_retries(receiver: Nginx) -> Iterator[tuple[int, int, int]]:
     failed = set()
     for job, arrived, fire in receiver.calls():
         if (job, fire) not in failed:

@@ -15,7 +15,7 @@ from typing import Any
 
 from tests.support.process import now_ms
 
-from bench import aged, browsing, hosts
+from bench import browsing, hosts
 from bench.context import Bench
 from bench.hosts import Hosts
 from bench.https import HOSTS
@@ -71,6 +71,7 @@ def add_options(parser: Any) -> None:
             "--rate",
             "calls a second of a steady load, in place of its default or its search",
         ),
+        ("--first-rate", f"the rate at which a search begins ({FIRST_RATE:,})"),
         ("--executions", "size of the history of 400 days (5,000,000)"),
     ):
         parser.add_argument(name, type=int, metavar="N", help=text)
@@ -81,23 +82,28 @@ def sizes(options: Any) -> dict[str, Any]:
     return {
         "seconds": options.seconds or (10 if options.quick else 300),
         "rate": options.rate,
+        "first_rate": options.first_rate,
         "executions": options.executions or (40_000 if options.quick else 5_000_000),
     }
 
 
 def measure(name: str, peer: Peer, bench: Bench, options: Mapping[str, Any]) -> dict[str, float]:
-    """Measure a scheduler; the keys are those of ``MEASURES``."""
+    """Measure a scheduler at ``--rate``, or else at its highest rate."""
     trials = _Trials(peer, bench, options, https=name == "sustained-https")
     if bench.rate is None:
         probe = min(PROBE, bench.seconds)
-        return highest(trials.run, probe=probe, seconds=bench.seconds).values
+        return highest(
+            trials.run, probe=probe, seconds=bench.seconds, first=bench.first_rate
+        ).values
     trial = trials.run(bench.rate, bench.seconds)
     if trial.failure:
         raise PeerError(f"{bench.rate:,} calls a second are not sustained: {trial.failure}")
     return trial.values
 
 
-def highest(attempt: Callable[[int, int], Trial], *, probe: int, seconds: int) -> Trial:
+def highest(
+    attempt: Callable[[int, int], Trial], *, probe: int, seconds: int, first: int | None = None
+) -> Trial:
     """The run of ``seconds`` at the highest rate that holds; ``attempt(rate, seconds)`` is one."""
 
     def below(rate: float, failed: Trial) -> float:
@@ -107,7 +113,7 @@ def highest(attempt: Callable[[int, int], Trial], *, probe: int, seconds: int) -
             raise PeerError(f"not even {rate:,.0f} calls a second are sustained: {failed.failure}")
         return lower
 
-    rate, step = float(FIRST_RATE), STEP
+    rate, step = float(first or FIRST_RATE), STEP
     low, high, best = 0.0, math.inf, None
     while best is None or high > low * STEP * 1.01:
         trial = attempt(round(rate), probe)
@@ -125,15 +131,15 @@ def highest(attempt: Callable[[int, int], Trial], *, probe: int, seconds: int) -
 
 
 def judge(
-    load: Steady, calls: Iterable[tuple[int, int, int | None]], warm_up: int = WARM_UP
+    load: Steady, calls: Iterable[tuple[int, int, int]], warm_up: int = WARM_UP
 ) -> tuple[str | None, dict[str, float]]:
     """Why the calls that arrived do not sustain the load, and their start delays.
 
-    A call is the job's number, its arrival and, for a recurring job, its fire time.
+    A call is the job's number, its arrival and its fire time.
     """
     delays = array("d", [math.inf]) * load.calls
     for job, arrived, fire in calls:
-        number = job if fire is None else load.call_number(job, fire)
+        number = load.call_number(job, fire)
         if number >= load.calls:
             continue
         if delays[number] != math.inf:
@@ -165,7 +171,8 @@ class _Trials:
     def run(self, rate: int, seconds: int) -> Trial:
         for _ in range(3):
             if trial := self._try(rate, seconds):
-                outcome = trial.failure or f"sustained, {trial.values['cpu_us']:.0f} µs a call"
+                held = "sustained, {cpu_us:.0f} µs a call, delay {p50:.0f} / {p99:.0f} ms"
+                outcome = trial.failure or held.format_map(trial.values)
                 self._bench.say(f"{self._peer.name}: {rate:,}/s for {seconds} s: {outcome}")
                 return trial
         raise PeerError("the jobs were not created in time: is the machine busy?")
@@ -204,7 +211,7 @@ class _Trials:
     def _create(
         self, running: Running, rate: int, seconds: int, origins: list[str]
     ) -> Steady | None:
-        count = running.jobs_for(Steady(rate=rate, start=0, seconds=seconds))
+        count = Steady(rate=rate, start=0, seconds=seconds).recurring_jobs
         began = now_ms()
         lead = 4 + 1.3 * count / self._creation_rate
         load = Steady(rate=rate, start=began + round(1_000 * lead), seconds=seconds)
@@ -214,13 +221,12 @@ class _Trials:
         return load if now_ms() < load.start - 2_000 else None
 
     def _watch(self, running: Running, served: Nginx | Hosts, load: Steady) -> Trial:
-        if not isinstance(running, OwnRunning):
-            return _follow(running, served, load, self._warm_up)
-        past = aged.history(self._bench)
-        before = past.expiring(running.cluster)
-        with browsing.session(running.cluster.first):
+        before = running.expiring()
+        with contextlib.ExitStack() as stack:
+            if isinstance(running, OwnRunning):
+                stack.enter_context(browsing.session(running.cluster.first))
             trial = _follow(running, served, load, self._warm_up)
-        trial.values["deleted"] = before - past.expiring(running.cluster)
+        trial.values["deleted"] = before - running.expiring()
         return trial
 
 

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from bench import nginx, sustained
+from bench import nginx, sustained, versions
 from bench.context import Bench
 from bench.peers.others import (
     APScheduler,
@@ -23,7 +23,7 @@ from bench.peers.others import (
     PgBoss,
     Procrastinate,
 )
-from bench.peers.own import Tocsin, TocsinPostgres, TocsinPostgresTwo
+from bench.peers.own import Baseline, BaselinePostgres, Tocsin, TocsinPostgres, TocsinPostgresTwo
 from bench.peers.peer import Peer
 from bench.peers.program import PeerError
 from bench.peers.results import PeerResult, Results, merge, read, report
@@ -34,6 +34,8 @@ PEERS: dict[str, Peer] = {
     peer.name: peer
     for peer in (
         Tocsin(),
+        Baseline(),
+        BaselinePostgres(),
         TocsinPostgres(),
         TocsinPostgresTwo(),
         GraphileWorker(),
@@ -107,9 +109,15 @@ def _options() -> argparse.Namespace:
     parser.add_argument(
         "--dir", type=Path, help="where files are made (by default the temporary directory)"
     )
+    parser.add_argument("--baseline", metavar="VERSION", help="also measure this commit of Tocsin")
     sustained.add_options(parser)
     options = parser.parse_args()
-    options.only = _names(parser, options.only, PEERS)
+    peers = {
+        name: peer
+        for name, peer in PEERS.items()
+        if options.baseline or not isinstance(peer, Baseline)
+    }
+    options.only = _names(parser, options.only, peers)
     usual = ",".join(name for name in WORKLOADS if name not in sustained.WORKLOADS)
     options.workloads = _names(parser, options.workloads or usual, WORKLOADS)
     options.settings = _settings(parser, options.set)
@@ -153,6 +161,7 @@ def _measure(options: argparse.Namespace) -> Results:
             home=Path(home),
             quick=options.quick,
             jobs=options.jobs,
+            baseline=options.baseline and versions.program(options.baseline, Path(home)),
             runs=options.runs or (1 if options.quick else 3),
             **sustained.sizes(options),
         )

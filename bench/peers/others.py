@@ -11,8 +11,9 @@ from typing import Any, ClassVar
 
 from tests.support.process import wait_until
 
+from bench.context import Bench
 from bench.jobs import SECRETS
-from bench.peers import redis
+from bench.peers import pgboss_history, redis
 from bench.peers.peer import Peer, Running, Seconds, Setup
 from bench.peers.program import HERE, PROGRAMS, Program, node, python
 
@@ -163,7 +164,6 @@ class Procrastinate(Peer):
 
 class _OnNode(Peer):
     program: ClassVar[str]
-    sustains = True
 
     @contextlib.contextmanager
     def open(self, setup: Setup) -> Iterator[Running]:
@@ -186,8 +186,16 @@ class _OnNode(Peer):
                         setup.bench.server.execute(statement, url.rpartition("/")[2])
 
             yield Running(
-                control=control, schedulers=workers, stores=stores, needs_calls=True, settle=settle
+                control=control,
+                schedulers=workers,
+                stores=stores,
+                needs_calls=True,
+                settle=settle,
+                expiring=functools.partial(self._count_expiring, setup.bench, store),
             )
+
+    def _count_expiring(self, bench: Bench, store: dict[str, Any]) -> int:
+        return 0
 
     def _store(self, setup: Setup, stack: contextlib.ExitStack) -> tuple[dict[str, Any], list[int]]:
         url, stores = _database(setup, stack)
@@ -201,6 +209,7 @@ class GraphileWorker(_OnNode):
     title = "graphile-worker, PostgreSQL"
     against = "tocsin-pg"
     program = "graphile"
+    sustains = True
     keeps_record = False
     creation_rate = 10_000
     defaults: ClassVar[dict[str, Any]] = {
@@ -228,12 +237,32 @@ class PgBoss(_OnNode):
     title = "pg-boss, PostgreSQL"
     against = "tocsin-pg"
     program = "pgboss"
+    sustains = True
     creation_rate = 5_000
     defaults: ClassVar[dict[str, Any]] = {
         "processes": 1, "concurrency": 2, "batch": 500, "connections": 200, "pool": 10,
+        "retention_seconds": 60,
     }  # fmt: skip
     https_defaults: ClassVar[dict[str, Any]] = {"connections": 250}
     note = "cron by the minute; polls every 0.5 s at most"
+
+    def _store(self, setup: Setup, stack: contextlib.ExitStack) -> tuple[dict[str, Any], list[int]]:
+        if not setup.aged:
+            return super()._store(setup, stack)
+        bench = setup.bench
+        if self.program not in bench.built:
+            url = bench.server.create()
+            with contextlib.ExitStack() as creating:
+                _node(setup, creating, self.program, role="control", postgres=url).wait_ready()
+            bench.built[self.program] = url.rpartition("/")[2]
+            pgboss_history.add_history(bench, bench.built[self.program])
+        url = bench.copy_database(bench.built[self.program])
+        stack.callback(bench.server.drop, url)
+        pgboss_history.add_expiring(bench, url.rpartition("/")[2])
+        return {"postgres": url}, [bench.server.pid]
+
+    def _count_expiring(self, bench: Bench, store: dict[str, Any]) -> int:
+        return pgboss_history.count_expiring(bench, store["postgres"].rpartition("/")[2])
 
     def versions(self) -> str:
         """Of the packages."""

@@ -56,6 +56,7 @@ class OwnRunning:
     cluster: Cluster
     receiver: Nginx
     left: Callable[[], bool]
+    expiring: Callable[[], int]
 
     def create(
         self,
@@ -103,10 +104,6 @@ class OwnRunning:
         return Created(
             count=min(count, answers * (1 if how == "single" else BATCH)), seconds=result.seconds
         )
-
-    def jobs_for(self, steady: Steady) -> int:
-        """How many jobs ``create_steady`` creates."""
-        return steady.recurring_jobs
 
     def create_steady(self, steady: Steady, origins: Sequence[str]) -> None:
         """Create recurring jobs."""
@@ -173,18 +170,25 @@ class Tocsin(Peer):
     creation_rate = 4_000
     sustains = True
     postgres: ClassVar[bool] = False
+    is_baseline: ClassVar[bool] = False
     note = "durable; each call recorded with its timings"
 
     @contextlib.contextmanager
     def open(self, setup: Setup) -> Iterator[OwnRunning]:  # type: ignore[override]
         """A node as it is out of the box."""
         processes = setup.options.get("processes", 1)
-        start = partial(aged.cluster, setup.bench) if setup.aged else setup.bench.cluster
+        bench = setup.bench.of_baseline if self.is_baseline else setup.bench
+        start = partial(aged.cluster, bench) if setup.aged else bench.cluster
         with (
             start(postgres=self.postgres, processes=processes, network=setup.network) as cluster,
             cluster.anything_left(WHENEVER) as left,
         ):
-            yield OwnRunning(cluster=cluster, receiver=setup.receiver, left=left)
+            yield OwnRunning(
+                cluster=cluster,
+                receiver=setup.receiver,
+                left=left,
+                expiring=lambda: aged.history(bench).expiring(cluster),
+            )
 
     def versions(self) -> str:
         """Of the program and its database."""
@@ -212,6 +216,25 @@ class TocsinPostgresTwo(TocsinPostgres):
     name = "tocsin-pg-2"
     title = "Tocsin, PostgreSQL, 2 processes"
     defaults: ClassVar[dict[str, Any]] = {"processes": 2}
+
+
+class Baseline(Tocsin):
+    """The version that ``--baseline`` names, on SQLite."""
+
+    name = "tocsin-baseline"
+    title = "Tocsin's baseline, SQLite"
+    is_baseline = True
+
+    def versions(self) -> str:
+        """The command line has it."""
+        return "see --baseline"
+
+
+class BaselinePostgres(Baseline, TocsinPostgres):
+    """The same on PostgreSQL."""
+
+    name = "tocsin-pg-baseline"
+    title = "Tocsin's baseline, PostgreSQL"
 
 
 def _version() -> str:

@@ -41,7 +41,7 @@ class Setup:
     network: Network | None = None
     """Set if the jobs call HTTPS hosts instead of the receiver."""
     aged: bool = False
-    """Whether Tocsin starts with 400 days of history; the others always start empty."""
+    """Whether it starts with 400 days of history, if it keeps any."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -65,6 +65,8 @@ class Running:
     """Whether commands bring the calls of their jobs; programs in Python make them themselves."""
     settle: Callable[[], None] = lambda: None
     """Does now what its store would do by itself some time after many jobs were created."""
+    expiring: Callable[[], int] = lambda: 0
+    """Counts the part of its history that retention has yet to delete."""
 
     def create(
         self,
@@ -91,30 +93,26 @@ class Running:
         )
         return Created(count=answer["created"], seconds=answer["seconds"])
 
-    def jobs_for(self, load: Steady) -> int:
-        """How many jobs ``create_steady`` creates."""
-        return load.calls
-
     def create_steady(self, load: Steady, origins: Sequence[str]) -> None:
-        """Create a one-off job for each call, so that no recurrence has to be worked out."""
-        for first in range(0, load.calls, 50_000):
-            jobs = calls(first, min(50_000, load.calls - first), origins)
-            for number, job in enumerate(jobs, first):
-                job["at"] = load.due(number)
-            self.control.ask(
-                "create",
-                count=len(jobs),
-                calls=jobs,
-                how="batch",
-                seconds=None,
-                at_once=self.at_once["batch"],
-                batch=1_000,
-            )
+        """Create the first run of each recurring job; a run enqueues its successor."""
+        jobs = [
+            job | {"at": load.due(number), "every": 1_000 * load.period}
+            for number, job in enumerate(calls(0, load.recurring_jobs, origins))
+        ]
+        self.control.ask(
+            "create",
+            count=len(jobs),
+            calls=jobs,
+            how="batch",
+            seconds=None,
+            at_once=self.at_once["batch"],
+            batch=1_000,
+        )
         self.settle()
 
     def behind(self, until: int) -> bool:
-        """Whether something is left of a steady load that ended at ``until``."""
-        return self.anything_left()
+        """Whether something that was due before ``until`` is still to be called or recorded."""
+        return bool(self.control.ask("left", until=until)["left"])
 
     def schedule(self, jobs: int, base: int, *, spread: bool) -> None:
         """Let jobs fire every second from an instant on, each at an offset of its own or not."""

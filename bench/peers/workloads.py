@@ -329,7 +329,7 @@ def sustain(name: str, peer: Peer, bench: Bench, options: Mapping[str, Any]) -> 
     return {f"{name}_{measure}": value for measure, value in found.items()}
 
 
-ONCE = {"together", "idle", *sustained.WORKLOADS}
+ONCE = {"together", "idle"}
 """What is measured in the first run only: it takes long, and varies little."""
 
 WORKLOADS = {

@@ -11,11 +11,11 @@ from bench.sustained import Trial, highest, judge
 START = 1_764_276_000_000
 LOAD = Steady(rate=100, start=START, seconds=30)
 
-Call = tuple[int, int, int | None]
+Call = tuple[int, int, int]
 
 
-def one_off(delay: Callable[[int], int]) -> list[Call]:
-    return [(n, START + 10 * n + delay(n), None) for n in range(3_000)]
+def delayed(delay: Callable[[int], int]) -> list[Call]:
+    return [(n % 1_000, START + 10 * n + delay(n), START + 10 * n) for n in range(3_000)]
 
 
 def test_recurring_jobs_are_compared_with_their_fire_times() -> None:
@@ -39,11 +39,11 @@ def test_recurring_jobs_are_compared_with_their_fire_times() -> None:
     ids=["steady", "while warming up", "one in 200", "one in 50", "growing"],
 )
 def test_a_rate_holds_while_calls_are_on_time(delay: Callable[[int], int], failure: str) -> None:
-    assert judge(LOAD, one_off(delay))[0] == failure
+    assert judge(LOAD, delayed(delay))[0] == failure
 
 
 def test_a_longer_warm_up_excludes_a_slow_start() -> None:
-    calls = one_off(lambda n: 3_000 * (n < 2_000))
+    calls = delayed(lambda n: 3_000 * (n < 2_000))
     assert judge(LOAD, calls, warm_up=19)[0] == "the start delay is 3,000 ms at p99"
     assert judge(LOAD, calls, warm_up=20)[0] is None
 

@@ -26,11 +26,11 @@ async function control () {
   await queue.waitUntilReady()
   await answer({
     create: command => {
-      const delay = job => Math.max(0, (job.at ?? command.at) - Date.now())
+      const delay = () => Math.max(0, command.at - Date.now())
       return create(
         command,
-        job => queue.add('call', job, { delay: delay(job) }),
-        jobs => queue.addBulk(jobs.map(job => ({ name: 'call', data: job, opts: { delay: delay(job) } })))
+        job => queue.add('call', job, { delay: delay() }),
+        jobs => queue.addBulk(jobs.map(job => ({ name: 'call', data: job, opts: { delay: delay() } })))
       )
     },
     schedule: async ({ starts, calls }) => {

@@ -22,7 +22,7 @@ const hosts = new Agent({
 const HEADERS = { 'content-type': 'application/json' }
 
 // Makes the call of a job (see bench/jobs.py): all that a job does.
-export async function call (job, fire) {
+export async function call (job, fire = job.at) {
   let headers = job.headers ? { ...HEADERS, ...job.headers } : HEADERS
   if (job.secret) headers = { ...headers, authorization: `Bearer ${config.secrets[job.secret]}` }
   const { statusCode, body } = await (job.origin ? hosts : receiver).request({
@@ -35,6 +35,9 @@ export async function call (job, fire) {
   await body.dump() // frees the connection for the next call
   if (statusCode !== 200) throw new Error(`answered ${statusCode}`)
 }
+
+// The next run of a recurring job. Queues have cron by the minute at best, so a run enqueues it.
+export const successor = job => ({ ...job, at: job.at + job.every })
 
 export function say (message) {
   process.stdout.write(JSON.stringify(message) + '\n')

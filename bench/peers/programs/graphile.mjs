@@ -1,7 +1,7 @@
 // graphile-worker: jobs with `runAt`. Its cron knows minutes, so nothing of it fires every second.
 import { Logger, makeWorkerUtils, run } from 'graphile-worker'
 import pg from 'pg'
-import { answer, call, config, create, work } from './common.mjs'
+import { answer, call, config, create, successor, work } from './common.mjs'
 
 process.env.NO_LOG_SUCCESS = '1' // as its own performance test: no line for each job that went well
 const logger = new Logger(() => () => {})
@@ -22,8 +22,18 @@ const preset = {
   }
 }
 
+const enqueue = (utils, jobs, at) =>
+  utils.addJobs(jobs.map(job => ({ identifier: 'call', payload: job, runAt: new Date(job.at ?? at) })))
+
 async function worker () {
-  await run({ preset, taskList: { call: payload => call(payload) } })
+  // Successors are gathered for 100 ms. A crash would lose them, so this favours the peer.
+  const utils = await makeWorkerUtils({ preset })
+  const next = []
+  const task = job => {
+    if (job.every && next.push(successor(job)) === 1) setTimeout(() => enqueue(utils, next.splice(0)), 100)
+    return call(job)
+  }
+  await run({ preset, taskList: { call: task } })
   work()
 }
 
@@ -38,11 +48,14 @@ async function control () {
       return create(
         command,
         job => utils.addJob('call', job, { runAt }),
-        jobs => utils.addJobs(jobs.map(job => ({ identifier: 'call', payload: job, runAt: job.at ? new Date(job.at) : runAt })))
+        jobs => enqueue(utils, jobs, command.at)
       )
     },
-    left: async () => {
-      const { rows } = await database.query('SELECT EXISTS (SELECT 1 FROM graphile_worker._private_jobs) AS any')
+    left: async ({ until }) => {
+      const { rows } = await database.query(
+        'SELECT EXISTS (SELECT 1 FROM graphile_worker._private_jobs WHERE run_at < $1) AS any',
+        [until ? new Date(until) : 'infinity']
+      )
       return { left: rows[0].any ? 1 : 0 }
     }
   })

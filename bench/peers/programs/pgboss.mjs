@@ -1,7 +1,7 @@
 // pg-boss: jobs with `startAfter`. Its schedules know minutes, so nothing of it fires every second.
 import pg from 'pg'
 import { PgBoss } from 'pg-boss'
-import { answer, call, config, create, work } from './common.mjs'
+import { answer, call, config, create, successor, work } from './common.mjs'
 
 async function start (options) {
   const boss = new PgBoss({ connectionString: config.postgres, max: config.pool, ...options })
@@ -10,8 +10,12 @@ async function start (options) {
   return boss
 }
 
+const enqueue = (boss, jobs, at) =>
+  boss.insert('calls', jobs.map(job => ({ data: job, startAfter: new Date(job.at ?? at) })))
+
 async function worker () {
-  const boss = await start({})
+  // Its default is to delete expired jobs once a day, which would leave that work out of any run.
+  const boss = await start({ maintenanceIntervalSeconds: config.retention_seconds })
   await boss.work('calls', {
     // Batches ("Workers"), fetched one after the other without a pause while they come back full;
     // 0.5 s is the shortest pause that it takes.
@@ -20,7 +24,8 @@ async function worker () {
     burstWhenBatchFull: true,
     pollingIntervalSeconds: 0.5
   }, async jobs => {
-    await Promise.all(jobs.map(job => call(job.data)))
+    const next = jobs.filter(job => job.data.every).map(job => successor(job.data))
+    await Promise.all([next.length && enqueue(boss, next), ...jobs.map(job => call(job.data))])
   })
   work()
 }
@@ -37,12 +42,13 @@ async function control () {
       return create(
         command,
         job => boss.send('calls', job, { startAfter }),
-        jobs => boss.insert('calls', jobs.map(job => ({ data: job, startAfter: job.at ? new Date(job.at) : startAfter })))
+        jobs => enqueue(boss, jobs, command.at)
       )
     },
-    left: async () => {
+    left: async ({ until }) => {
       const { rows } = await database.query(
-        "SELECT EXISTS (SELECT 1 FROM pgboss.job WHERE name = 'calls' AND state < 'completed') AS any"
+        "SELECT EXISTS (SELECT 1 FROM pgboss.job WHERE name = 'calls' AND state < 'completed' AND start_after < $1) AS any",
+        [until ? new Date(until) : 'infinity']
       )
       return { left: rows[0].any ? 1 : 0 }
     }
