@@ -17,8 +17,13 @@ from pathlib import Path
 CHECKPOINT_PAGES = 4_000
 """WAL pages (4 KiB) per checkpoint; the default of 1,000 recopies hot pages too often."""
 
-CHECKPOINT_INTERVAL = 0.1
-"""Minimum seconds between a process's checkpoint attempts, to keep overhead low."""
+CHECKPOINT_INTERVAL = 1.0
+"""Minimum seconds between a process's checkpoints, so that a busy one copies hot pages less often.
+
+A larger ``CHECKPOINT_PAGES`` would also lengthen each pause of a quiet node's writer.
+"""
+
+LOCK_RETRY_DELAY = 0.1
 
 _FIXED_VERSIONS = ((3, 44, 6), (3, 50, 7), (3, 51, 3))
 """The first version with the WAL-reset fix in each release series."""
@@ -53,7 +58,7 @@ class CheckpointLock:
 
         Skipped if another process holds the lock. Begin the transaction first, so the WAL exists.
         """
-        if not SERIALIZE_CHECKPOINTS or time.monotonic() < self._next:
+        if time.monotonic() < self._next:
             yield
             return
         with self._lock() as acquired:
@@ -66,7 +71,7 @@ class CheckpointLock:
             finally:
                 self._next = time.monotonic() + CHECKPOINT_INTERVAL
                 with suppress(sqlite3.Error):
-                    driver.execute(f"PRAGMA wal_autocheckpoint = {autocheckpoint_pages()}")
+                    driver.execute("PRAGMA wal_autocheckpoint = 0")
 
     @contextmanager
     def hold(self) -> Iterator[None]:
@@ -79,7 +84,7 @@ class CheckpointLock:
                 if acquired:
                     yield
                     return
-            time.sleep(CHECKPOINT_INTERVAL)
+            time.sleep(LOCK_RETRY_DELAY)
 
     @contextmanager
     def _lock(self) -> Iterator[bool]:

@@ -48,6 +48,16 @@ def test_the_writer_that_fills_the_log_checkpoints_it(two: tuple[ConnectionPool,
         assert copied(two[0]) > 20 * number
 
 
+@pytest.mark.parametrize("has_bug", [True, False])
+def test_checkpoints_keep_their_distance(two, monkeypatch, has_bug) -> None:
+    monkeypatch.setattr(checkpoints, "SERIALIZE_CHECKPOINTS", has_bug)
+    monkeypatch.setattr(checkpoints, "CHECKPOINT_INTERVAL", 3_600)
+    two[0].write(fill)
+    assert (before := copied(two[0])) > 20
+    two[0].write(fill)
+    assert copied(two[0]) == before
+
+
 def test_only_one_process_checkpoints_at_a_time(two: tuple[ConnectionPool, ...]) -> None:
     one, other = two
     assert one._checkpoint_lock is not None
