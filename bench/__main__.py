@@ -63,7 +63,7 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-heavy": (partial(heavy.run, postgres=True), "the same on PostgreSQL"),
     "soak": (soak.run, "an hour of mixed jobs at half their sustainable rate, with retention"),
     "pg-soak": (partial(soak.run, postgres=True), "the same on PostgreSQL"),
-    "pg-sharing": (sharing.run, "one, two and ten nodes: their shares of the calls, and CPU"),
+    "pg-sharing": (sharing.run, "one, four and ten nodes: their shares of the calls, and CPU"),
     "age": (growth.age, "400 days of history against one: idle, the UI's requests, fires"),
     "pg-age": (partial(growth.age, postgres=True), "the same on PostgreSQL"),
     "active-jobs": (growth.active_jobs, "CPU per fire of 1,000,000 recurring jobs against 1,000"),

@@ -13,7 +13,7 @@ from bench.jobs import Steady
 from bench.nodes import sleep_until
 from bench.report import Figure, Figures
 
-NODES = (1, 2, 10)
+NODES = (1, 4, 10)
 
 
 def run(bench: Bench) -> list[Figure]:
