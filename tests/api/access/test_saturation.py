@@ -2,12 +2,13 @@
 
 from tests.api.access.callers import guarded
 from tests.support.build import NOW, SECOND
-from tocsin.domain.components.saturation import describe_saturation
+from tocsin.domain.components.saturation import Usage, describe_saturation
 from tocsin.domain.components.tracking import Observation, ProblemTracker
 
 
 async def test_only_a_key_for_all_namespaces_sees_the_names_of_others(store):
-    seen = [(problem, "a") for problem in describe_saturation("a", 7 * SECOND, ["bank", "shop"])]
+    found = describe_saturation("a", 7 * SECOND, ["bank", "shop"], Usage(1, 0, 0), scales_out=True)
+    seen = [(problem, "a") for problem in found]
     found = Observation(seen=seen, stored=[], incident_ends={}, node_starts={}, home="default")
     async with guarded(store) as api:
         await store.change_problems(ProblemTracker().compare(found, NOW), now=NOW)
