@@ -98,7 +98,8 @@ COPY --from=build /opt/tocsin /opt/tocsin
 ENV PATH=/opt/tocsin/bin:$PATH
 # Python's image carries no bytecode of the standard library. This keeps that of the modules which
 # a node imports, so that no start compiles them; and it fails where one cannot be imported.
-RUN python -c "import tocsin.node.start, tocsin.node.replication.start, tocsin.cli.main, tocsin.cli.host.migrate, tocsin.cli.host.serve, runpy, encodings.idna" && python -m tocsin --help >/dev/null
+RUN python -c "import tocsin.node.start, tocsin.node.replication.start, tocsin.cli.main, tocsin.cli.host.migrate, tocsin.cli.host.serve, runpy, encodings.idna"
+RUN python -m tocsin --help >/dev/null
 # Fails on a base whose SQLite has no session extension.
 RUN python -c "from tocsin.store.replicated import session; session.load_library()"
 
