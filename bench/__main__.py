@@ -12,7 +12,6 @@ from pathlib import Path
 from bench import (
     burst,
     cli,
-    client,
     cluster,
     commands,
     dependencies,
@@ -46,8 +45,6 @@ WORKLOADS: dict[str, tuple[Callable[[Bench], list[Figure]], str]] = {
     "pg-features": (partial(features.run, postgres=True), "the same on PostgreSQL"),
     "lateness": (lateness.run, "1,000 jobs every second for 20 s, a millisecond apart"),
     "cli": (cli.run, "`tocsin jobs list` and a one-job `apply`, also beside --baseline"),
-    "client": (client.run, "Tocsin's HTTP client and others, POSTs over connections that are kept"),
-    "client-tls": (client.over_tls, "the same over TLS, and with a connection for each call"),
     "pg-lateness": (lateness.on_postgres, "1,000 jobs every second on two nodes on PostgreSQL"),
     "cluster-burst": (cluster.bursts, "the burst on three replicated nodes"),
     "cluster-lateness": (cluster.steady, "500 jobs every second on them"),
