@@ -244,6 +244,7 @@ class PgBoss(_OnNode):
         "retention_seconds": 60,
     }  # fmt: skip
     https_defaults: ClassVar[dict[str, Any]] = {"connections": 250}
+    workload_defaults: ClassVar[dict[str, dict[str, Any]]] = {"sustained": {"processes": 2}}
     note = "cron by the minute; polls every 0.5 s at most"
 
     def _store(self, setup: Setup, stack: contextlib.ExitStack) -> tuple[dict[str, Any], list[int]]:
