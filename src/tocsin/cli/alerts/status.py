@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping
 from itertools import groupby
-from operator import itemgetter
 from typing import Any
 
 from rich.text import Text
@@ -29,10 +28,15 @@ def describe_delivery_problems(alerting: Mapping[str, Any]) -> list[str]:
     return problems
 
 
+def _remedy_group(problem: Mapping[str, Any]) -> tuple[str, bool, bool]:
+    """A part of a component, such as ``NODE/NAMESPACE``, has another remedy than the whole."""
+    return problem["kind"], problem["critical"], "/" in problem["name"]
+
+
 def add_problem_rows(table: DetailView, alerting: Mapping[str, Any]) -> None:
     """Add the first problems of components of each kind, and the remedy for the last of them."""
     label, shown = "Problems", 0
-    for _, group in groupby(alerting.get("problems", ()), itemgetter("kind", "critical")):
+    for _, group in groupby(alerting.get("problems", ()), _remedy_group):
         listed = list(group)[:LISTED_PER_KIND]
         for one in listed:
             line = single_line(f"{one['component']} {one['name']}: {one['cause']}")
