@@ -98,15 +98,19 @@ class WordExpander:
 
     def expand_and_split(self, word: str) -> list[str]:
         """Expand a word into arguments, splitting unquoted variables at white space."""
-        fields: list[list[str]] = [[]]
+        arguments: list[str] = []
+        unfinished: list[str] = []
         for value, split in self._expand_word_parts(word):
-            if not split:
-                fields[-1].append(value)
-                continue
-            first, *others = ([one] if one else [] for one in re.split(r"[ \t\n]+", value))
-            fields[-1] += first
-            fields += others
-        return ["".join(parts) for parts in fields if parts]
+            first, *others = re.split(r"[ \t\n]+", value) if split else [value]
+            if first or not split:  # Empty quotes make an argument; an empty variable does not.
+                unfinished.append(first)
+            if others:
+                if unfinished:
+                    arguments.append("".join(unfinished))
+                *whole, last = others
+                arguments += whole
+                unfinished = [last] if last else []
+        return [*arguments, "".join(unfinished)] if unfinished else arguments
 
     def expand_all(self, words: Iterable[str]) -> list[str]:
         """Expand the words of a command into its arguments."""
