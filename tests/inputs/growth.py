@@ -9,6 +9,7 @@ import gc
 import math
 import resource
 import signal
+import statistics
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -16,7 +17,9 @@ from typing import Any
 LIMIT = 35
 """How many times the work may grow with ten times the input."""
 
-REPETITIONS = 3
+_REPETITIONS = 3
+
+_PAIRS = 7
 
 _FIRST_SIZE = 30_000
 
@@ -73,6 +76,19 @@ def measure(read: Read, text: object) -> float:
         return math.inf
 
 
+def cost_ratio(read: Read, costly: Make, plain: Make, *, read_plain: Read | None = None) -> float:
+    """Return how many times the work for a plain input a costly one takes.
+
+    A shared core can halve or double its speed at any moment. Each call is therefore compared with
+    the next one, and the median leaves out the pairs during which the speed changed. Each pair
+    makes its inputs from another number, so that no cache has the result.
+    """
+    return statistics.median(
+        measure(read, costly(number)) / measure(read_plain or read, plain(number))
+        for number in range(_PAIRS)
+    )
+
+
 def find_growth(read: Read, make: Make, size: int, *, floor: float) -> str | None:
     """Describe how the work grows from ``size`` to ten times that, if it grows too much.
 
@@ -81,7 +97,7 @@ def find_growth(read: Read, make: Make, size: int, *, floor: float) -> str | Non
     before = after = math.inf
     # The sizes differ a little each time, so that no cache has the result.
     step = size // 25 + 1
-    for extra in range(REPETITIONS):
+    for extra in range(_REPETITIONS):
         before = min(before, measure(read, make(size + extra * step)))
         if before < floor:
             return None

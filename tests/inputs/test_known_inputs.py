@@ -9,7 +9,7 @@ import pytest
 
 from tests.api.harness import JOB, JOBS
 from tests.api.operations import API
-from tests.inputs.growth import REPETITIONS, find_growth, measure
+from tests.inputs.growth import cost_ratio, find_growth
 from tests.inputs.readers import READERS, REQUEST
 from tests.inputs.stretching import NUMBER, Stretch
 from tocsin.delivery.http.excerpt import decode_excerpt
@@ -23,11 +23,6 @@ from tocsin.services.jobs.parameters import read_parameters
 OFFICE = f"{API}/calendars/office"
 HEADERS = SimpleNamespace(ascii=True, encoding=None, charset="utf-8")
 DEEP = '{"a":' * 1_000 + "1" + "}" * 1_000
-
-
-def cost(read, make):
-    """The least work of a few calls, each with an input that no cache has seen."""
-    return min(measure(read, make(number)) for number in range(REPETITIONS))
 
 
 def icalendar(*events, start=""):
@@ -49,8 +44,7 @@ def test_a_placeholder_adds_little_to_the_cost_of_a_large_body():
         CompiledTarget(target).body({"attempt": "1"})
 
     lists = [[]] * 85_000
-    with_placeholder = cost(call, lambda number: f"{number} since secret. {{{{ attempt }}}}")
-    assert with_placeholder < 8 * cost(call, str)
+    assert cost_ratio(call, lambda number: f"{number} since secret. {{{{ attempt }}}}", str) < 8
 
 
 @pytest.mark.parametrize(
@@ -73,7 +67,7 @@ def test_a_pattern_with_large_classes_costs_about_as_much_as_another(costly, pla
         read_parameters(params, problems := [], unattended=True)
         assert not problems
 
-    assert cost(read, declare(costly)) < 10 * cost(read, declare(plain))
+    assert cost_ratio(read, declare(costly), declare(plain)) < 10
 
 
 @pytest.mark.parametrize(("count", "length"), [(1_000, 40), (20, 500), (1, 60_000)])
@@ -84,15 +78,20 @@ def test_masking_secrets_costs_about_as_much_as_encoding_them(count, length):
     def mask(values):
         assert Mask(values)(f"%20 {values[0]}.") == "%20 [secret]."
 
-    assert cost(mask, secrets) < 50 * cost(lambda values: [*map(encoded_forms, values)], secrets)
+    def encode(values):
+        return [*map(encoded_forms, values)]
+
+    assert cost_ratio(mask, secrets, secrets, read_plain=encode) < 50
 
 
 def test_control_characters_add_little_to_the_cost_of_an_excerpt():
     def decode(body):
         decode_excerpt(body, HEADERS, size=len(body), truncated=False)
 
-    controls = cost(decode, lambda number: b"\0" * (1_000_000 + number))
-    assert controls < 10 * cost(decode, lambda number: "é".encode() * (500_000 + number))
+    def controls(number):
+        return b"\0" * (1_000_000 + number)
+
+    assert cost_ratio(decode, controls, lambda number: "é".encode() * (500_000 + number)) < 10
 
 
 def test_spaces_in_a_duration_are_read_once():
@@ -100,8 +99,10 @@ def test_spaces_in_a_duration_are_read_once():
         with pytest.raises(ValueError, match="is invalid"):
             parse_duration(text)
 
-    spaces = cost(read, lambda number: f"{number}w{' ' * 60}x")
-    assert spaces < 100 * cost(read, lambda number: f"{number}w{'x' * 60}")
+    def ending(text):
+        return lambda number: f"{number}w{text}"
+
+    assert cost_ratio(read, ending(" " * 60 + "x"), ending("x" * 60)) < 100
 
 
 @pytest.mark.parametrize(
@@ -111,8 +112,7 @@ def test_a_rule_costs_no_more_for_starting_long_ago(rule):
     def since(year):
         return lambda _: icalendar(*[f"DTSTART;VALUE=DATE:{year:04}0101\nRRULE:{rule}"] * 5)
 
-    read = READERS["icalendar"]
-    assert cost(read, since(1)) < 5 * cost(read, since(2022))
+    assert cost_ratio(READERS["icalendar"], since(1), since(2022)) < 5
 
 
 async def test_an_old_rule_still_closes_its_days(api):
@@ -206,8 +206,8 @@ def test_a_short_test_of_the_status_costs_about_as_much_as_another(script):
     def numbered(text):
         return lambda number: text.replace("N", str(number)) + "\n"
 
-    read = READERS["crontab"]
-    assert cost(read, numbered(script)) < 3 * cost(read, numbered(f"{REQUEST}[[ $s != *N ]]"))
+    plain = numbered(f"{REQUEST}[[ $s != *N ]]")
+    assert cost_ratio(READERS["crontab"], numbered(script), plain) < 3
 
 
 CHANNEL = f'{{"name":"a","kind":"webhook","settings":{DEEP}}}'
