@@ -8,11 +8,10 @@ import contextlib
 import subprocess
 from collections.abc import Iterator
 
-from tests.support.process import die_together, now_ms
+from tests.support.process import die_together
 
-from bench import features, pairs, sustained
+from bench import pairs, sharing, sustained
 from bench.context import Bench
-from bench.jobs import Steady
 from bench.nodes import sleep_until
 from bench.report import Figure, Figures
 
@@ -47,9 +46,7 @@ def _measure(bench: Bench, nodes: int, rate: int) -> tuple[float, float]:
         bench.fast_receiver() as receiver,
         bench.cluster(postgres=True, nodes=nodes, prefix=PREFIX) as cluster,
     ):
-        start = now_ms() + 3_000 + 4 * rate
-        load = Steady(rate=rate, start=start, seconds=sustained.WARM_UP + SECONDS)
-        features.create_jobs(cluster, receiver, features.PLAIN, load)
+        load = sharing.create_load(cluster, receiver, rate, SECONDS)
         with _busy_loops(max(NODES) - nodes):
             sleep_until(load.end - 1_000 * SECONDS)
             calls, cpu = receiver.logged(), cluster.cpu_seconds()

@@ -8,9 +8,9 @@ from itertools import product
 from tests.support.process import now_ms
 
 from bench import features, sustained
-from bench.context import Bench
+from bench.context import AnyReceiver, Bench
 from bench.jobs import Steady
-from bench.nodes import sleep_until
+from bench.nodes import Cluster, sleep_until
 from bench.report import Figure, Figures
 
 NODES = (1, 4, 10)
@@ -26,12 +26,18 @@ def run(bench: Bench) -> list[Figure]:
     return [figure for table in figures.values() for figure in table.all()]
 
 
+def create_load(cluster: Cluster, receiver: AnyReceiver, rate: int, seconds: int) -> Steady:
+    """Create plain jobs that start once all exist, and return their load with its warm-up."""
+    start = now_ms() + 3_000 + 4 * rate
+    load = Steady(rate=rate, start=start, seconds=sustained.WARM_UP + seconds)
+    features.create_jobs(cluster, receiver, features.PLAIN, load)
+    return load
+
+
 def _measure(bench: Bench, figures: Figures, nodes: int, rate: int) -> None:
     seconds = 10 if bench.quick else 30
     with bench.fast_receiver() as receiver, bench.cluster(postgres=True, nodes=nodes) as cluster:
-        start = now_ms() + 3_000 + 4 * rate
-        load = Steady(rate=rate, start=start, seconds=sustained.WARM_UP + seconds)
-        features.create_jobs(cluster, receiver, features.PLAIN, load)
+        load = create_load(cluster, receiver, rate, seconds)
         sleep_until(load.end - 1_000 * seconds)
         own, server = cluster.cpu_seconds(), cluster.database_cpu_seconds()
         sleep_until(load.end)
