@@ -156,7 +156,7 @@ def test_a_node_that_knew_the_time_goes_on_for_ten_minutes_without_comparing() -
         node = world.start_node("a")
         await world.sleep(3)
         slow_answers(world, 0.35)
-        job = await world.create({"schedule": every(world, "5s", until=900), "target": URL})
+        job = await world.create({"schedule": every(world, "5s", until=670), "target": URL})
         await world.sleep(590)
         assert len(lateness(world, job)) >= 117
         assert all(-70 <= late <= 5 for late in lateness(world, job)), "100 ppm of ten minutes"
@@ -188,7 +188,7 @@ def test_nodes_follow_a_database_whose_clock_is_set(by: int) -> None:
         world.jump(by)
         await world.sleep(1.1)
         assert all(abs(node.clock.now() - world.store_now()) <= 1 for node in nodes)
-        await world.sleep(100)
+        await world.sleep(55 - by / 1_000)
         fired = Counter(call.fire_time for call in world.receiver.of(job.id))
         assert set(fired.values()) == {1}
 

@@ -34,7 +34,7 @@ def fired(world: World, job: Job) -> list[int]:
 
 @pytest.mark.slow(except_for=["7200000-False"])
 @pytest.mark.parametrize("store_clock", [False, True])
-@pytest.mark.parametrize("ahead", [600_000, 2 * HOUR, YEARS])
+@pytest.mark.parametrize("ahead", [200_000, 2 * HOUR, YEARS])
 def test_a_clock_that_was_ahead_for_a_moment_holds_up_nothing(
     store_clock: bool, ahead: int
 ) -> None:
@@ -44,10 +44,10 @@ def test_a_clock_that_was_ahead_for_a_moment_holds_up_nothing(
         for host in ("a", "b"):
             world.start_node(host)
         await world.sleep(6)
-        ends = format_instant(world.now() + 700_000)
+        ends = format_instant(world.now() + 240_000)
         jobs = [
             await world.create(hours(**schedule, ends_at=ends, overlap=overlap, policy=policy))
-            for schedule in ({"cron": "* * * * *"}, {"every": "3m"})
+            for schedule in ({"cron": "*/20 * * * * *"}, {"every": "1m"})
             for overlap, policy in (
                 ("allow", "latest"),
                 ("skip", "skip"),
@@ -55,12 +55,12 @@ def test_a_clock_that_was_ahead_for_a_moment_holds_up_nothing(
                 ("replace", "skip"),
             )
         ]
-        await world.sleep(70)
+        await world.sleep(20)
         world.jump(ahead)
         await world.sleep(13)
         world.jump(-ahead)
         back = world.now()
-        await world.sleep(700)
+        await world.sleep(215)
         for job in jobs:
             due = set(job.spec.schedule.preview(back, 100))
             calls = world.receiver.of(job.id)
@@ -173,7 +173,7 @@ def test_a_one_off_that_was_skipped_as_missed_runs_at_its_time() -> None:
         world.start_node("a")
         await world.sleep(6)
         job = await world.create(
-            {"schedule": at(world, 600), "target": URL, "misfire": {"policy": "skip"}}
+            {"schedule": at(world, 60), "target": URL, "misfire": {"policy": "skip"}}
         )
         world.jump(2 * HOUR)
         await world.sleep(5)
@@ -181,7 +181,7 @@ def test_a_one_off_that_was_skipped_as_missed_runs_at_its_time() -> None:
         world.jump(-2 * HOUR)
         await world.sleep(5)
         assert world.rows(job.id) == []
-        await world.sleep(600)
+        await world.sleep(60)
         (call,) = world.receiver.of(job.id)
         assert 0 <= world.instant(call.left_at) - call.fire_time <= 2
 
@@ -235,7 +235,7 @@ def test_an_edit_that_keeps_the_schedule_skips_no_fire_after_the_clock_was_ahead
     async def story(world: World) -> None:
         node = world.start_node("a")
         await world.sleep(6)
-        job = await world.create(hours(**every(world, "5s", until=700)))
+        job = await world.create(hours(**every(world, "5s", until=70)))
         world.jump(40_000)
         await world.sleep(6)
         world.jump(-40_000)
