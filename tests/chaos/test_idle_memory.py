@@ -16,8 +16,9 @@ UNUSED = {
     # Structlog's support for greenlets.
     "structlog._greenlets",
     # Features that are not configured.
-    "psycopg", "redis", "grpc", "authlib", "botocore", "aiormq", "apprise", "hvac",
-    "opentelemetry.sdk", "holidays", "icalendar", "markdown_it",
+    "psycopg", "redis", "grpc", "authlib", "botocore", "aiormq", "apprise", "hvac", "joserfc",
+    "google.auth", "opentelemetry.sdk", "opentelemetry.exporter", "holidays", "icalendar",
+    "markdown_it",
 }  # fmt: skip
 
 

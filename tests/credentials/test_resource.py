@@ -1,8 +1,5 @@
 """Credentials in the API, the CLI, `apply` and `export`. No job here fires."""
 
-import subprocess
-import sys
-
 import pytest
 import yaml
 
@@ -121,13 +118,6 @@ def test_apply_creates_changes_and_prunes_a_credential_with_its_job(node, cli, t
     assert "used by job sync" in apply([], [moved], ok=False)
     apply([], [])
     assert node.client.get("/api/v1/credentials/api").status_code == 404
-
-
-@pytest.mark.slow
-def test_a_node_imports_no_provider_library_at_startup():
-    program = "import sys, tocsin.node.node; print(*sys.modules)"
-    modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
-    assert not {"authlib", "botocore", "google.auth"}.intersection(modules)
 
 
 def test_a_viewer_cannot_read_secrets_in_parameters_and_urls(node):

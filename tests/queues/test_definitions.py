@@ -1,6 +1,5 @@
 """Queue targets in the API, the CLI and the client, and the setting of the SQS input."""
 
-import subprocess
 import sys
 
 import aiormq
@@ -114,12 +113,6 @@ async def test_missing_extra_names_the_install_command(api, monkeypatch):
 def test_invalid_inputs_are_rejected(text):
     with pytest.raises(ValueError, match=r"CREDENTIAL=QUEUE_URL|listed twice"):
         Settings(sqs_inputs=text.replace("URL", SQS["sqs"]))
-
-
-@pytest.mark.slow
-def test_node_does_not_import_the_client_libraries():
-    code = "import sys, tocsin.node.node; assert not {'aiormq', 'botocore'} & set(sys.modules)"
-    subprocess.run([sys.executable, "-c", code], check=True)
 
 
 async def test_the_frame_queue_of_aiormq_has_room_for_every_channel():

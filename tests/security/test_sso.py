@@ -3,8 +3,6 @@
 import base64
 import hmac
 import json
-import subprocess
-import sys
 import time
 from contextlib import closing
 from types import SimpleNamespace
@@ -335,10 +333,3 @@ def test_incomplete_settings_are_rejected(changes, reason):
     valid = {"oidc_issuer": "https://login.example.com", "oidc_audience": "a", "oidc_roles": ROLES}
     with pytest.raises(ValueError, match=reason):
         Settings(**valid | changes)
-
-
-@pytest.mark.slow
-def test_the_libraries_are_not_imported_unless_configured():
-    program = "import sys, tocsin.node.node; print(*sys.modules)"
-    modules = subprocess.check_output([sys.executable, "-c", program], text=True).split()
-    assert not {"authlib", "joserfc", "hvac"} & set(modules)
