@@ -25,6 +25,7 @@ from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, now_ms, wait_
 from tests.support.proxy import Proxy
 from tests.support.replicas import STEADY, Replicas
 from tests.support.runner_host import AWAIT_GATE, STUBBORN, Host, fill, no_space, small_disk
+from tests.support.single_file import download
 
 pytestmark = pytest.mark.needs("linux", "python39")
 
@@ -87,7 +88,7 @@ class Installation:
             stack.enter_context(closing(Proxy(node.port, host=node.host))) for node in self.nodes
         ]
         self.a = stack.enter_context(closing(Host(home / "a", state=self.host_disk)))
-        self.b = stack.enter_context(closing(Host(home / "b")))
+        self.b = stack.enter_context(closing(Host(home / "b", download=download())))
         proxied = [f"http://127.0.0.1:{proxy.port}" for proxy in self.proxies]
         for name, host, urls in ("a", self.a, proxied), ("b", self.b, map(url_of, self.nodes)):
             host.define(**COMMANDS)

@@ -12,6 +12,7 @@ from tests.standalone.fake_node import GONE, FakeNode
 from tests.support.process import resident_bytes, wait_until
 from tests.support.refused import REFUSED
 from tests.support.runner_host import AWAIT_GATE, Host
+from tests.support.single_file import download, single_file
 
 pytestmark = pytest.mark.needs("linux", "python39")
 
@@ -109,6 +110,7 @@ def test_a_run_that_waits_for_the_clock_can_be_cancelled(host, node):
 
 
 def test_the_single_file_stays_under_500_kb_and_30_mb(host, node):
+    single_file(host.folder, download())
     # The second address loads TLS and the certificate authorities, as in production.
     host.start([node.url, f"https://127.0.0.1:{REFUSED}"], node.key)
     node.offer("gated").wait_for_output("before")

@@ -5,6 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.support.single_file import download, single_file
 from tocsin.standalone.runner import schedules
 from tocsin.standalone.runner.files import ConfigFiles
 from tocsin.standalone.runner.schedules import (
@@ -116,6 +117,7 @@ def test_schedules_that_a_proxy_rejects_do_not_keep_the_runner_from_polling(lab)
 
 @pytest.mark.needs("python39")
 def test_the_single_file_is_under_500_kb_and_needs_under_30_mb(host, node):
+    single_file(host.folder, download())
     host.define(**{f"c{n}": {"script": "true", "schedule": "@daily"} for n in range(100)})
     host.start([node.url], node.key)
     assert node.offer("c1").wait()["exit_code"] == 0
