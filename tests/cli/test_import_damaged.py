@@ -89,7 +89,7 @@ def changed(value: Any) -> Iterator[Any]:
 @pytest.mark.parametrize("kind", SAMPLES)
 def test_any_other_value_is_rejected_or_imported(kind: Format) -> None:
     documents = parse_documents(SAMPLES[kind], "it")
-    count = 0
+    outputs = set()
     for document in documents:
         for other in changed(document):
             text = "\n".join(json.dumps(other if one is document else one) for one in documents)
@@ -99,9 +99,10 @@ def test_any_other_value_is_rejected_or_imported(kind: Format) -> None:
                 )
             except (CommandFailed, InvalidFile):
                 continue
-            parse_documents(render_file(found, "it") + "\nend: 1", "what was printed")
-            count += 1
-    assert count
+            outputs.add(render_file(found, "it"))
+    assert outputs
+    for output in outputs:
+        parse_documents(output + "\nend: 1", "what was printed")
 
 
 SCRIPTS = """

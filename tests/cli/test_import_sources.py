@@ -7,7 +7,8 @@ from pathlib import Path
 
 import pytest
 import yaml
-from joserfc.jwk import RSAKey
+from cryptography.hazmat.primitives.asymmetric import rsa
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from tests.cli.terraform_samples import TERRAFORM
 from tocsin.cli.imports.source import identify_source
@@ -16,7 +17,8 @@ from tocsin.cli.main import run
 
 @cache
 def google_key():
-    key = RSAKey.generate_key(2048).as_pem(private=True).decode()
+    short = rsa.generate_private_key(65_537, 1_024)  # Each apply tests its primes.
+    key = short.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
     account = {"client_email": "a@example.com", "token_uri": "https://a.example/token"}
     return json.dumps(account | {"private_key": key}).encode()
 

@@ -14,8 +14,8 @@ import uvicorn
 from tests.api.access.callers import ADMIN, Guarded, make_guarded
 from tests.support.manual_clock import manual_clock
 from tests.support.process import WAIT_TIMEOUT
+from tests.support.shared_routes import shared_api
 from tests.support.stores import InMemory
-from tocsin.api.app import create_api
 from tocsin.api.server import protocol
 from tocsin.api.server.server import Server
 
@@ -64,7 +64,7 @@ async def door(monkeypatch: pytest.MonkeyPatch) -> AsyncIterator[Door]:
     listener = socket.create_server(("127.0.0.1", 0))
     server = Server(
         uvicorn.Config(
-            create_api(gate.api.context),
+            shared_api(gate.api.context),
             ws="none",
             lifespan="off",
             log_config=None,
