@@ -1,12 +1,32 @@
 """One installation of each kind, and an SMTP server for its alerts."""
 
+import sys
 from contextlib import closing, contextmanager
 
 from aiosmtpd.controller import Controller
 
+from tests.support import printer_target
 from tests.support.mail import MailBox
-from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, wait_until
+from tests.support.process import WAIT_TIMEOUT, Tocsin, free_port, tocsin_command, wait_until
 from tests.support.replicas import STEADY, Replicas
+
+_WITH_PRINTER = f"""
+import runpy
+from tocsin.engine.maintenance import format_upgrade
+
+format_upgrade.RESTART_GRACE = 0
+runpy.run_path({printer_target.__file__!r}, run_name="__main__")
+"""
+
+
+class PrinterNode(Tocsin):
+    """A node with the target kind ``printer``, which is new in this format.
+
+    It finishes an upgrade without waiting for an old node's restart.
+    """
+
+    def command(self):
+        return [sys.executable, "-c", _WITH_PRINTER, *super().command()[len(tocsin_command()) :]]
 
 
 class Inbox(MailBox):

@@ -20,17 +20,13 @@ import pytest
 
 from tests.chaos.conftest import NodeFactory
 from tests.chaos.evidence import check_gapless, check_once, delete_ticking
+from tests.support.preludes import drop_capabilities, prelude
 from tests.support.process import Ended, Receiver, Tocsin, wait_until
 from tests.support.scale import sampled, scaled, seeds
 
 FAR = "2100-01-01T00:00:00Z"
 RESTING, TICKING = scaled(2_000), 100
 """The jobs in the `filled` database."""
-
-WITHOUT_CAPABILITIES = (
-    ("setpriv", "--bounding-set=-all", "--inh-caps=-all") if os.geteuid() == 0 else ()
-)
-"""What a command begins with, so that root is a user like others: may not write to everything."""
 
 HOLD_LOCK = """
 import sqlite3, sys
@@ -310,7 +306,7 @@ def test_read_only_file(
     tocsin = node(database=home / "tocsin.db")
     shutil.copyfile(filled, tocsin.database)
     before = _fingerprint(tocsin.database)
-    tocsin.prefix = WITHOUT_CAPABILITIES
+    tocsin.env |= prelude(drop_capabilities)
     tocsin.database.chmod(0o444)
     home.chmod(0o555 if directory_too else 0o755)
     try:
@@ -331,7 +327,7 @@ def test_a_folder_that_may_not_be_written(node: NodeFactory, tmp_path: Path) -> 
     folder = tmp_path / "data"
     folder.mkdir(mode=0o555)
     tocsin = node(database=folder / "tocsin.db")
-    tocsin.prefix = WITHOUT_CAPABILITIES
+    tocsin.env |= prelude(drop_capabilities)
     user = os.geteuid()
     assert f"user {user} may not write there; run: chmod u+w {folder}" in refused(tocsin)
     if user == 0:  # who else can give a folder away?

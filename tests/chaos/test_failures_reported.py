@@ -12,11 +12,21 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.installations import replicated_cluster, single_node, smtp_server, text_of
+from tests.support.preludes import lower_constants, prelude
 from tests.support.process import KEY, WAIT_TIMEOUT, tocsin_command, wait_until
+from tests.support.replicas import command
 
 pytestmark = pytest.mark.needs("linux")
 
-SHORT_DEADLINES = {"PYTHONPATH": str(Path(__file__).parents[1] / "support/short_deadlines")}
+SHORT_DEADLINES = prelude(
+    lower_constants,
+    {
+        "tocsin.domain.alerts.job_deadlines.GRACE": 2_000,
+        "tocsin.store.sql.jobs.deadlines.GRACE": 2_000,
+        "tocsin.engine.maintenance.alert_timers.SWEEP_INTERVAL": 1_000,
+    },
+)
+"""A job that missed its deadline is reported after seconds, instead of after 90 s."""
 
 
 @pytest.mark.smoke
@@ -44,7 +54,8 @@ def test_each_failure_sends_one_useful_email(store, env, tmp_path, receiver, req
             check_failures(node, receiver)
 
 
-def shell(server, command):
+def cron(server, line):
+    """Run a crontab line once, as cron does, and return its exit status."""
     env = {
         "PATH": f"{Path(tocsin_command()[0]).parent}:/usr/bin:/bin",
         "HOME": str(server.home),
@@ -53,7 +64,7 @@ def shell(server, command):
         "TOCSIN_KEY": KEY,
     }
     return subprocess.run(
-        ["/bin/sh", "-c", command],
+        ["/bin/sh", "-c", line.split(maxsplit=5)[5]],
         env=env,
         cwd=server.home,
         stdin=subprocess.DEVNULL,
@@ -61,18 +72,13 @@ def shell(server, command):
         text=True,
         timeout=WAIT_TIMEOUT,
         check=False,
-    )
-
-
-def cron(server, line):
-    """Run a crontab line once, as cron does, and return its exit status."""
-    return shell(server, line.split(maxsplit=5)[5]).returncode
+    ).returncode
 
 
 def apply(server, **definitions):
     (server.home / "tocsin.yaml").write_text(json.dumps({"owner": "shop", **definitions}))
-    done = shell(server, "tocsin apply tocsin.yaml --prune --yes")
-    assert done.returncode == 0, done.stdout + done.stderr
+    done = command(server, "apply", str(server.home / "tocsin.yaml"), "--prune", "--yes")
+    assert done.returncode == 0, done.stdout
 
 
 def miss_a_run(server, name):

@@ -5,7 +5,6 @@ import os
 import resource
 import shutil
 import subprocess
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any, Protocol
@@ -14,6 +13,7 @@ import pytest
 
 from tests.chaos.conftest import NodeFactory
 from tests.chaos.evidence import check_gapless, check_once, delete_ticking
+from tests.support.preludes import limit_file_size, prelude
 from tests.support.process import Receiver, Tocsin, wait_until
 from tests.support.scale import scaled
 
@@ -21,12 +21,6 @@ pytestmark = pytest.mark.needs("linux")
 
 SIZE = 128 * 1_048_576  # The jobs write up to 1 MB a second for as long as the test takes.
 JOBS = min(200, scaled(200))
-
-WITH_FILE_LIMIT = """
-import os, resource, sys
-resource.setrlimit(resource.RLIMIT_FSIZE, (16_384, 16_384))
-os.execv(sys.argv[1], sys.argv[1:])
-"""
 
 
 class SmallDisk(Protocol):
@@ -186,18 +180,18 @@ def test_a_start_on_a_full_disk_reports_it_and_loses_nothing(
     disk: SmallDisk, node: NodeFactory, receiver: Receiver
 ) -> None:
     """Neither a new database nor an old one ends in a traceback; the old one loses nothing."""
-    # Where nothing was mounted: enough for the log, too little for the tables.
-    prefix = [sys.executable, "-c", WITH_FILE_LIMIT] if isinstance(disk, FileLimit) else []
     tocsin = node(database=disk.path / "tocsin.db").start()
     tocsin.create(_ticking(receiver))
     receiver.wait_for(JOBS)
     tocsin.kill()
     kept = tocsin.rows().query("SELECT count(*) FROM executions")[0][0]
 
-    fresh = node(database=disk.path / "fresh.db", prefix=prefix)
+    fresh = node(database=disk.path / "fresh.db")
     disk_is_full = isinstance(disk, Tmpfs)
     if disk_is_full:
         disk.fill(tocsin)
+    else:  # Enough for the log, too little for the tables.
+        fresh.env |= prelude(limit_file_size, 16_384)
     ended = fresh.run_to_end()
     assert ended.code == 1, ended.output
     assert str(disk.path / "fresh.db") in ended.output

@@ -8,6 +8,7 @@ import pytest
 from tests.chaos.evidence import check_gapless
 from tests.cli.free_pages import WASTE
 from tests.support.cluster import LONG_LEASES
+from tests.support.preludes import limit_open_files, prelude
 from tests.support.process import now_ms, rfc3339, wait_until
 from tests.support.replicas import command
 
@@ -36,7 +37,7 @@ def test_a_node_fires_through_a_backup_and_a_compaction(node, receiver, tmp_path
 @pytest.mark.exhaustive
 @pytest.mark.needs("linux")
 def test_calls_wait_when_open_files_are_few(node, receiver):
-    made = node(env=LONG_LEASES, prefix=["prlimit", "--nofile=256:256"]).start()
+    made = node(env=LONG_LEASES | prelude(limit_open_files, 256)).start()
     job = {
         "schedule": {"at": rfc3339(now_ms())},
         "target": {"url": receiver.url("/slow?ms=500")},

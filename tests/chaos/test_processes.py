@@ -1,6 +1,6 @@
 """Several processes behind one address and on one SQLite file: killed, stopped, orphaned.
 
-Each process imports Tocsin anew, so what other tests show for one process is exhaustive here.
+What other tests show for one process is exhaustive here.
 """
 
 import contextlib
@@ -35,6 +35,8 @@ from tests.chaos.evidence import (
     wait_one_shots_ended,
 )
 from tests.support.cluster import LONG_LEASES
+from tests.support.forked_children import fork_children
+from tests.support.preludes import prelude
 from tests.support.process import (
     AUTHORIZED,
     WAIT_TIMEOUT,
@@ -63,6 +65,7 @@ class Host:
         self.seen: set[int] = set()
 
     def start(self) -> "Host":
+        self.tocsin.env |= prelude(fork_children, len(NUMBERS))
         self.tocsin.start()
         wait_until(lambda: len(self.started()) == len(NUMBERS), "all processes have started")
         return self

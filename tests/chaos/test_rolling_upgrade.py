@@ -10,12 +10,11 @@ import itertools
 import signal
 import sqlite3
 import subprocess
-import sys
-from pathlib import Path
 
 import pytest
 
 from tests.chaos.evidence import by_execution, check_gapless
+from tests.chaos.installations import PrinterNode
 from tests.chaos.replicated.scenario import check_copies, until
 from tests.postgres.roles import sql
 from tests.released.releases import (
@@ -26,10 +25,11 @@ from tests.released.releases import (
 )
 from tests.support import scale
 from tests.support.cluster import ClusterNode, ConnectedRows
+from tests.support.forks import forkable_path
+from tests.support.preludes import lower_constants, prelude
 from tests.support.process import (
     Tocsin,
     clean_environment,
-    forkable_path,
     free_port,
     now_ms,
     rfc3339,
@@ -47,8 +47,8 @@ pytestmark = pytest.mark.needs("git", "linux")
 # With this lease, a busy machine cannot cause a repeated call.
 SETTINGS = {"TOCSIN_LEASE_TTL": "60s", "TOCSIN_SECRET_KEY": "ab" * 32}
 
-ROOT = Path(__file__).parents[2]
-NEW_CODE = forkable_path(f"{ROOT}:{ROOT}/tests/support/short_upgrade")
+NEW_CODE = prelude(lower_constants, {"tocsin.engine.maintenance.format_upgrade.RESTART_GRACE": 0})
+"""Such a node finishes an upgrade without waiting for an old node's restart."""
 
 REVISION = "SELECT version_num FROM tocsin_version"
 
@@ -221,6 +221,7 @@ def webhook_url(workload):
 
 def upgrade(node):
     assert not node.alive or node.terminate() == 0
+    node.env.pop("PYTHONPATH", None)
     node.env.update(NEW_CODE)
     node.start()
 
@@ -353,17 +354,10 @@ def assert_refused(old_code, url):
     assert "a newer Tocsin has written it" in " ".join(refusal.stderr.split())
 
 
-class PrinterNode(Tocsin):
-    """A node with the target kind ``printer``, which is new in this format."""
-
-    def command(self):
-        return [sys.executable, "-m", "tests.support.printer_target", *super().command()[1:]]
-
-
 @pytest.mark.slow
 def test_a_new_feature_waits_for_the_old_node_which_then_cannot_return(old_code, tmp_path):
     old = Tocsin(tmp_path, env=SETTINGS | old_code, name="old", options=("--node-name", "old"))
-    new = PrinterNode(tmp_path, env=SETTINGS | NEW_CODE, name="new", options=("--node-name", "new"))
+    new = PrinterNode(tmp_path, env=SETTINGS, name="new", options=("--node-name", "new"))
     old.name, new.name = "old", "new"
     job = {"schedule": {"at": "2099-01-01T00:00:00Z"}, "target": {"printer": "lobby"}}
     with contextlib.closing(old), contextlib.closing(new):

@@ -1,37 +1,29 @@
 """A new target kind on two real nodes, of which only one has it."""
 
 import base64
-import sys
 from contextlib import closing
-from pathlib import Path
 
 import pytest
 
+from tests.chaos.installations import PrinterNode
 from tests.support.cluster import LONG_LEASES
 from tests.support.postgres import new_database
-from tests.support.process import Tocsin, now_ms, rfc3339, tocsin_command, wait_until
+from tests.support.process import Tocsin, now_ms, rfc3339, wait_until
 from tests.support.scale import sampled
 
 TARGET = {"printer": "lobby", "page": "PIN {{ secret.PIN }}"}
-
-
-class PrinterNode(Tocsin):
-    def command(self):
-        arguments = super().command()[len(tocsin_command()) :]
-        return [sys.executable, "-m", "tests.support.printer_target", *arguments]
 
 
 @pytest.fixture(params=sampled(["sqlite", "postgres"], "sqlite"))
 def nodes(request, tmp_path):
     options = ["--database", new_database()] if request.param == "postgres" else []
 
-    def make(cls, name, **env):
+    def make(cls, name):
         key = base64.b64encode(bytes(range(32))).decode()
-        env |= LONG_LEASES | {"TOCSIN_NODE_NAME": name, "TOCSIN_SECRET_KEY": key}
+        env = LONG_LEASES | {"TOCSIN_NODE_NAME": name, "TOCSIN_SECRET_KEY": key}
         return closing(cls(tmp_path, name=name, options=options, env=env))
 
-    root = str(Path(__file__).parents[2])
-    with make(Tocsin, "plain") as plain, make(PrinterNode, "capable", PYTHONPATH=root) as capable:
+    with make(Tocsin, "plain") as plain, make(PrinterNode, "capable") as capable:
         yield plain.start(), capable.start()
 
 

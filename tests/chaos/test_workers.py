@@ -9,11 +9,12 @@ import orjson
 import pytest
 
 import tocsin
+from tests.support.forks import COLD_WORKERS
 from tests.support.process import Tocsin, clean_environment, wait_until
 from tests.support.scale import sampled
 from tests.support.workers import find_workers, is_worker
 
-pytestmark = [pytest.mark.needs("linux"), pytest.mark.usefixtures("cold_start")]
+pytestmark = pytest.mark.needs("linux")
 
 MIB = 1_048_576
 JOB = {"schedule": {"cron": "0 0 1 1 *"}, "target": {"url": "https://example.com/hook"}}
@@ -30,7 +31,7 @@ with tocsin.Node(database="sqlite:///app.db") as node:
 
 @pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGTERM])
 def test_a_worker_starts_when_it_is_needed_and_ends_with_its_node(node, ending):
-    server = node(env={"OTEL_PROPAGATORS": "not-installed"}).start()
+    server = node(env=COLD_WORKERS | {"OTEL_PROPAGATORS": "not-installed"}).start()
     server.post("/jobs", JOB)
     server.get("/export")
     assert find_workers(server.pid) == []

@@ -1,12 +1,11 @@
 """``tocsin database backup`` and ``compact``."""
 
 import itertools
+import os
 import re
 import shutil
 import signal
 import sqlite3
-import subprocess
-import sys
 from contextlib import closing
 from pathlib import Path
 
@@ -14,6 +13,7 @@ import pytest
 
 from tests.cli.free_pages import WASTE
 from tests.released.releases import LATEST, read
+from tests.support.process import run_tocsin
 from tests.support.scale import sampled
 from tocsin.cli.host import upkeep as commands
 from tocsin.cli.main import run
@@ -111,9 +111,9 @@ sys.exit(run(["database", "backup", "backup.db"]))
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sampled(["SIGTERM", "SIGHUP"], "SIGTERM"))
-def test_a_terminated_backup_leaves_nothing(name):
-    command = [sys.executable, "-c", STOPPED_BACKUP, str(getattr(signal, name).value)]
-    code = subprocess.run(command, check=False).returncode
+def test_a_terminated_backup_leaves_nothing(name, tmp_path):
+    (script := tmp_path / "stopped.py").write_text(STOPPED_BACKUP)
+    code = run_tocsin(str(getattr(signal, name).value), script=script, env=os.environ).returncode
     assert (backups(), code) == ([], 130)
 
 

@@ -1,8 +1,7 @@
 """Programs written for a released API, command line or library keep working."""
 
 import inspect
-import subprocess
-import sys
+import math
 from contextlib import closing
 
 import pytest
@@ -12,7 +11,7 @@ import tocsin
 import tocsin.client
 from tests.released.features import resolve
 from tests.released.releases import HERE, RELEASES, read_json, releases_with
-from tests.support.process import Tocsin, clean_environment
+from tests.support.process import Tocsin, clean_environment, run_tocsin
 from tocsin.cli.main import app
 
 
@@ -123,11 +122,7 @@ def test_library_names_and_parameters_remain(release):
 
 @pytest.mark.slow
 def test_a_program_written_for_the_released_library_runs():
-    result = subprocess.run(
-        [sys.executable, HERE / "0007" / "library_program.py"],
-        env=clean_environment(),
-        capture_output=True,
-        text=True,
-        check=False,
-    )
-    assert result.returncode == 0, result.stderr
+    program = HERE / "0007" / "library_program.py"
+    result = run_tocsin(script=program, env=clean_environment(), timeout=math.inf)
+    assert result.returncode == 0, result.stdout
+    assert "the library program passes" in result.stdout

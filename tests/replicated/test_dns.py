@@ -4,6 +4,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.support.preludes import prelude, replace_hosts_file
 from tests.support.process import free_port
 from tests.support.replicas import STEADY, Replicas
 
@@ -15,10 +16,8 @@ def test_nodes_are_found_by_the_addresses_of_a_name(tmp_path: Path) -> None:
     env = {**STEADY, "TOCSIN_CLUSTER": f"dns:peers.test:{port}", "TOCSIN_CLUSTER_SIZE": "2"}
     with Replicas(tmp_path, 2, env=env) as them:
         hosts.write_text("".join(f"{one.address} peers.test\n" for one in them.nodes))
-        # In a mount namespace of its own each node has this file for the machine's.
-        mounted = f'mount --bind {hosts} /etc/hosts && RESOLV_MULTI=on exec "$@"'
         for node in them.nodes:
-            node.prefix = ("unshare", "--map-root-user", "--mount", "sh", "-c", mounted, "-")
+            node.env |= prelude(replace_hosts_file, str(hosts)) | {"RESOLV_MULTI": "on"}
             node.env["TOCSIN_CLUSTER_ADDRESS"] = f"{node.address}:{port}"
         copies = them.start().nodes[1].replication()["copies"]
         assert sorted(one["name"] for one in copies) == ["n1", "n2"]

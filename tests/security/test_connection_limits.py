@@ -19,6 +19,7 @@ import uvicorn
 
 from tests.chaos.conftest import NodeFactory
 from tests.support.manual_clock import ManualClock, manual_clock, real_timeout, until
+from tests.support.preludes import limit_open_files, prelude
 from tests.support.process import AUTHORIZED, Receiver, wait_until
 from tocsin.api.server.server import HANDSHAKE_SECONDS, Server
 from tocsin.services.stats.store_probe import CACHE_TTL
@@ -154,7 +155,9 @@ def test_calls_continue_while_clients_hold_all_connections(
     node: NodeFactory, receiver: Receiver
 ) -> None:
     files = 150
-    made = node(prefix=["prlimit", f"--nofile={files}:{files}"]).start()
+    made = node()
+    made.env |= prelude(limit_open_files, files)
+    made.start()
     with contextlib.ExitStack() as held:
         for _ in range(2 * files):
             held.enter_context(socket.create_connection(("127.0.0.1", made.port)))

@@ -13,6 +13,8 @@ from typing import Any
 import httpx
 import pytest
 
+from tests.support.forked_children import fork_children
+from tests.support.preludes import prelude
 from tests.support.process import (
     KEY,
     Tocsin,
@@ -174,7 +176,7 @@ def test_nodes_that_start_at_once_make_one_key(tmp_path: Path) -> None:
 def test_no_process_responds_before_a_key_exists(
     node: Callable[..., Tocsin],
 ) -> None:
-    several = node(options=("--processes", "3")).start()
+    several = node(env=prelude(fork_children, 3), options=("--processes", "3")).start()
     assert {ask(several, KEY).status_code for _ in range(100)} == {200}
     assert several.log_path.read_text().count('"first_key.made"') == 1
 
@@ -182,7 +184,8 @@ def test_no_process_responds_before_a_key_exists(
 def test_commands_on_the_same_machine_find_the_first_key(
     node: Callable[..., Plain], tmp_path: Path
 ) -> None:
-    several = node(Plain, env={"TOCSIN_BOOTSTRAP_KEY": ""}, options=["--processes", "2"]).start()
+    env = {"TOCSIN_BOOTSTRAP_KEY": ""} | prelude(fork_children, 2)
+    several = node(Plain, env=env, options=["--processes", "2"]).start()
     found = tocsin(tmp_path, "whoami", TOCSIN_SERVER=f"http://localhost:{several.port}")
     assert "first-admin" in found.stdout, found.stderr
 

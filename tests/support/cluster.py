@@ -14,8 +14,9 @@ from typing import Any
 import httpx
 import psycopg
 
+from tests.support.forks import forkable_path
 from tests.support.postgres import PostgresServer
-from tests.support.process import WAIT_TIMEOUT, Row, Tocsin, forkable_path, wait_until
+from tests.support.process import WAIT_TIMEOUT, Row, Tocsin, wait_until
 from tests.support.stalls import PROBE_PATH, StallDetector
 
 SKEWED_CLOCK = Path(__file__).with_name("skewed_clock")

@@ -3,15 +3,15 @@
 A fork is a process like any other, with its own arguments, environment, signals and exit code.
 It differs in what the interpreter and the kernel fix at ``exec``: the hash seed, ``PYTHON…``
 variables, and the command line that ``ps`` shows. The workers of a forked node are forks too,
-and so are not its children.
+and so are not its children. At its exit, a fork does not free the modules.
 """
 
 import atexit
-import ctypes
 import gc
 import importlib
 import os
 import random
+import runpy
 import signal
 import socket
 import subprocess
@@ -26,17 +26,57 @@ from multiprocessing.reduction import recv_handle, send_handle
 from pathlib import Path
 from typing import Any
 
-PRELOADED = (
-    "alembic.command",
-    "alembic.config",
-    "pydantic.v1",
-    "tocsin.cli.main",
-    "tocsin.node.replication.start",
-    "tocsin.node.start",
-    "tocsin.services.workers.workspace",
-    "tocsin.store.postgres",
-    "uvloop",
-)
+from tests.support import preludes, warm_up
+
+PLAIN_OUTPUT = {"NO_COLOR": "1", "COLUMNS": "400", "PYTHONUNBUFFERED": "1"}
+"""Messages are compared with what one reads in a log: no colours, no wrapping."""
+
+COLD_WORKERS = {"FORK_HAS_COLD_WORKERS": "1"}
+"""With this variable, a forked node starts its workers as any other node does."""
+
+_forkable_paths: set[str] = set()
+
+
+def forkable_path(python_path: str) -> dict[str, str]:
+    """Return ``PYTHONPATH`` as a variable, and give the processes that have it a fork server.
+
+    That server costs one cold start, so it pays only for a path that several processes use.
+    """
+    _forkable_paths.add(python_path)
+    return {"PYTHONPATH": python_path}
+
+
+def allows_fork(env: Mapping[str, str]) -> bool:
+    """Whether all of these variables take effect in a fork."""
+    read_at_exec = {name for name in env if name.startswith(("PYTHON", "LD_"))}
+    if env.get("PYTHONPATH") in _forkable_paths:
+        read_at_exec.remove("PYTHONPATH")
+    return not read_at_exec
+
+
+def fork_server(env: Mapping[str, str] | None = None) -> "ForkServer":
+    """Return the server for processes with these variables, and launch it if necessary."""
+    path = (env or {}).get("PYTHONPATH")
+    return _launch(path if path in _forkable_paths else None)
+
+
+@cache
+def _launch(python_path: str | None) -> "ForkServer":
+    env = {k: v for k, v in os.environ.items() if not k.startswith(("TOCSIN_", "OTEL_"))}
+    ours, theirs = Pipe()
+    with theirs:
+        options = ["--nodes-only"] if python_path else []
+        process = subprocess.Popen(
+            [sys.executable, "-m", __name__, str(theirs.fileno()), *options],
+            cwd=Path(__file__).parents[2],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            env=env | PLAIN_OUTPUT | ({"PYTHONPATH": python_path} if python_path else {}),
+            pass_fds=[theirs.fileno()],
+        )
+    atexit.register(process.wait)
+    atexit.register(ours.close)
+    return ForkServer(ours)
 
 
 class ForkServer:
@@ -45,22 +85,6 @@ class ForkServer:
     def __init__(self, pipe: Connection) -> None:
         self._lock = threading.Lock()
         self._pipe = pipe
-
-    @classmethod
-    def launch(cls, env: Mapping[str, str]) -> "ForkServer":
-        ours, theirs = Pipe()
-        with theirs:
-            process = subprocess.Popen(
-                [sys.executable, "-m", __name__, str(theirs.fileno())],
-                cwd=Path(__file__).parents[2],
-                stdin=subprocess.DEVNULL,
-                stdout=subprocess.DEVNULL,
-                env=env,
-                pass_fds=[theirs.fileno()],
-            )
-        atexit.register(process.wait)
-        atexit.register(ours.close)
-        return cls(ours)
 
     def start(
         self,
@@ -72,7 +96,7 @@ class ForkServer:
         stdin: Path = Path(os.devnull),
         errors: Path | None = None,
     ) -> "Fork":
-        """Run a command line of ``tocsin``, and append its output to ``log``.
+        """Run a command line of ``tocsin`` or of a script, and append its output to ``log``.
 
         ``network`` is the file of a network namespace to enter. ``errors`` takes standard error
         instead of ``log``.
@@ -172,8 +196,7 @@ def _run_command(
     sys.argv, server = argv, ForkServer(pipe)
     if network:
         with network.open() as file:
-            if ctypes.CDLL(None, use_errno=True).setns(file.fileno(), 0):
-                raise OSError(ctypes.get_errno(), "cannot enter the network namespace")
+            preludes.call_libc("setns", file.fileno(), 0)
     for number, path in enumerate(streams):
         with path.open("ab" if number else "rb") as file:
             os.dup2(file.fileno(), number)
@@ -183,8 +206,29 @@ def _run_command(
     def start_worker(worker: Any, end: socket.socket) -> None:
         worker._process = server.start_worker(end)
 
-    sys.modules["tocsin.services.workers.process"].WorkerProcess._start = start_worker
-    importlib.import_module("tocsin.__main__").main()
+    pid = os.getpid()
+    preludes.run_prelude()
+    # Children that a prelude has forked cannot share the pipe.
+    if os.getpid() == pid and COLD_WORKERS.keys().isdisjoint(env):
+        sys.modules["tocsin.services.workers.process"].WorkerProcess._start = start_worker
+    try:
+        if argv[0].endswith(".py"):
+            runpy.run_path(argv[0], run_name="__main__")
+        else:
+            importlib.import_module("tocsin.__main__").main()
+    except SystemExit as end:
+        if isinstance(end.code, int):
+            _exit(end.code)
+        raise
+
+
+def _exit(code: int) -> None:
+    """End as the interpreter does, except for freeing objects, which would copy their pages."""
+    threading._shutdown()
+    atexit._run_exitfuncs()
+    sys.stdout.flush()
+    sys.stderr.flush()
+    os._exit(code)
 
 
 def _run_worker(node: Connection, env: Mapping[str, str]) -> None:
@@ -200,22 +244,16 @@ def _replace_environment(env: Mapping[str, str]) -> None:
 
 def _main() -> None:
     gc.disable()
-    for name in PRELOADED:
-        importlib.import_module(name)
     del sys.path[0]  # The checkout, which `tocsin` would not search.
-    # Results that every start would compute again, and that no setting changes.
-    for command in sys.modules["tocsin.cli.main"]._build_root_command().commands.values():
-        list(getattr(command, "commands", {}).values())  # A command is built at its first look-up.
-    serve = sys.modules["tocsin.cli.host.serve"]
-    serve.build_serve_command = cache(serve.build_serve_command)
-    serve.build_serve_command().make_context("serve", [])
-    _ = sys.modules["tocsin.domain.schedule.zone_rules"].local_rules().packed
-    generators = [one for one in gc.get_objects() if type(one) is random.Random]
+    if "--nodes-only" in sys.argv:
+        warm_up.warm_up_for_nodes()
+    else:
+        warm_up.warm_up_fully()
+    for generator in [one for one in gc.get_objects() if type(one) is random.Random]:
+        os.register_at_fork(after_in_child=generator.seed)
     gc.freeze()
     gc.enable()
     program = _serve(Connection(int(sys.argv[1])))
-    for generator in generators:
-        generator.seed()
     program()
 
 

@@ -11,7 +11,7 @@ import subprocess
 from collections.abc import Iterator, Sequence
 from pathlib import Path
 
-from tests.support.process import _fork_server
+from tests.support.forks import fork_server
 
 NETWORK = "10.73.80"
 HUB = f"{NETWORK}.254"
@@ -73,7 +73,7 @@ def hosts(count: int) -> Iterator[dict[str, Host]]:
 @contextlib.contextmanager
 def isolated() -> Iterator[Host]:
     """Move this thread, and all that it starts, to a namespace with only a loopback interface."""
-    _fork_server()  # It outlives the namespace, so it must start outside of it.
+    fork_server()  # It outlives the namespace, so it must start outside of it.
     with contextlib.ExitStack() as stack:
         host = Host(stack)
         with Path("/proc/thread-self/ns/net").open() as outside, host.file.open() as inside:

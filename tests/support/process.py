@@ -21,14 +21,14 @@ import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
-from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
 
 import httpx
 
+from tests.support import preludes
 from tests.support import receiver as receiver_program
-from tests.support.forks import Fork, ForkServer
+from tests.support.forks import PLAIN_OUTPUT, Fork, allows_fork, fork_server
 from tests.support.receiver import Arrival, read_log
 
 T = TypeVar("T")
@@ -108,11 +108,9 @@ def free_port() -> int:
 def clean_environment(extra: Mapping[str, str] | None = None) -> dict[str, str]:
     """The environment without Tocsin's variables, then ``extra``."""
     kept = {name: value for name, value in os.environ.items() if not name.startswith("TOCSIN_")}
-    # Messages are compared with what one reads in a log: no colours, no wrapping.
-    told = {"NO_COLOR": "1", "COLUMNS": "400", "PYTHONUNBUFFERED": "1"}
     # The receivers of the tests are on this machine, and so is everybody who asks.
     open_door = {"TOCSIN_EGRESS_ALLOW": "127.0.0.0/8,::1", "TOCSIN_RATE_LIMIT": "off"}
-    return kept | told | open_door | dict(extra or {})
+    return kept | PLAIN_OUTPUT | open_door | dict(extra or {})
 
 
 def tocsin_command() -> list[str]:
@@ -126,42 +124,25 @@ def die_together() -> list[str]:
     return ["setpriv", "--pdeathsig", "KILL"] if shutil.which("setpriv") else []
 
 
-_forkable_paths: set[str] = set()
-
-
-def forkable_path(python_path: str) -> dict[str, str]:
-    """Return ``PYTHONPATH`` as a variable, and give the processes that have it a fork server.
-
-    That server costs one cold start, so it pays only for a path that several processes use.
-    """
-    _forkable_paths.add(python_path)
-    return {"PYTHONPATH": python_path}
-
-
-def _fork_server(env: Mapping[str, str] | None = None) -> ForkServer:
-    path = (env or {}).get("PYTHONPATH")
-    return _launch_fork_server(path if path in _forkable_paths else None)
-
-
-@cache
-def _launch_fork_server(python_path: str | None) -> ForkServer:
-    return ForkServer.launch(clean_environment({"PYTHONPATH": python_path} if python_path else {}))
-
-
 def run_tocsin(
     *words: str,
     env: Mapping[str, str],
     stdin: str = "",
     cwd: Path | None = None,
     stderr: int = subprocess.STDOUT,
+    script: Path | None = None,
+    timeout: float = WAIT_TIMEOUT,
 ) -> subprocess.CompletedProcess[str]:
-    """Run a command in a fork, which saves the imports. ``stderr`` is ``STDOUT`` or ``PIPE``."""
-    command = [*tocsin_command(), *words]
+    """Run a command in a fork, which saves the imports. ``stderr`` is ``STDOUT`` or ``PIPE``.
+
+    A ``script`` that uses Tocsin as a library runs instead of its command line.
+    """
+    command = [str(script), *words] if script else [*tocsin_command(), *words]
     with tempfile.TemporaryDirectory() as folder:
         given, output, errors = (Path(folder, name) for name in ("input", "output", "errors"))
         given.write_text(stdin, "utf-8")
         errors.touch()
-        fork = _fork_server(env).start(
+        fork = fork_server(env).start(
             command,
             env,
             cwd or Path.cwd(),
@@ -170,7 +151,7 @@ def run_tocsin(
             errors=errors if stderr == subprocess.PIPE else None,
         )
         try:
-            code = fork.wait(WAIT_TIMEOUT)
+            code = fork.wait(timeout)
         finally:
             fork.kill()
         return subprocess.CompletedProcess(
@@ -238,11 +219,12 @@ class Tocsin:
         )
         command = [*self.prefix, *self.command()]
         with self.log_path.open("ab") as log:
-            if self._may_fork(command):
-                self.process = _fork_server(env).start(
+            if self.forked and command[:1] == tocsin_command() and allows_fork(self.env):
+                self.process = fork_server(env).start(
                     command, env, self.home, self.log_path, self.network
                 )
             else:
+                assert preludes.VARIABLE not in env, "only a fork runs a prelude"
                 enter = ["nsenter", f"--net={self.network}"] if self.network else []
                 self.process = subprocess.Popen(
                     [*die_together(), *enter, *command],
@@ -256,12 +238,6 @@ class Tocsin:
             self.wait_listening(timeout)
             wait_until(self.is_ready, "the node is ready", timeout=timeout)
         return self
-
-    def _may_fork(self, command: list[str]) -> bool:
-        read_at_exec = {name for name in self.env if name.startswith(("PYTHON", "LD_"))}
-        if self.env.get("PYTHONPATH") in _forkable_paths:
-            read_at_exec.remove("PYTHONPATH")
-        return self.forked and command[:1] == tocsin_command() and not read_at_exec
 
     def command(self) -> list[str]:
         """The command line."""
