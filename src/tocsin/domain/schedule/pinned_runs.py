@@ -85,9 +85,7 @@ class _Edit:
         before, after, today = self._before, self._after, self._old_now[0]
         changed = _changed_days(replace(before, pins=()), replace(after, pins=()), today)
         days = {*changed.moved, *self._pins, *changed.staying} if self._retimed else changed.moved
-        outstanding = [
-            nominal for nominal in days if _is_nominal(self._old, nominal) and self._follow(nominal)
-        ]
+        outstanding = [day for day in _select_nominal(self._old, days) if self._follow(day)]
         overdue = self._find_overdue(outstanding)
         if overdue is not None and self._retimed:
             self._drop_past_runs(overdue, besides=outstanding)
@@ -161,8 +159,9 @@ class _Edit:
         first, (today, second) = _local_time_reached(overdue, self._new.timezone)[0], self._new_now
         pinned = [(pin.nominal, pin.day) for pin in self._recent_pins()]
         own = [(at, day) for day in range(first, today + 1) for at in self._after.nominal_days(day)]
+        scheduled = _select_nominal(self._new, {nominal for nominal, _ in (*pinned, *own)})
         for nominal, day in (*pinned, *own):
-            if first <= day <= today and nominal not in besides and _is_nominal(self._new, nominal):
+            if first <= day <= today and nominal not in besides and nominal in scheduled:
                 reached = max((pin.until for pin in self._pins.get(nominal, ())), default=0)
                 until = max(reached, second if day == today else WHOLE_DAY)
                 self._pins[nominal] = [PinnedRuns(nominal, NO_DAY, until)]
@@ -198,9 +197,12 @@ def _changed_days(before: DayFilter, after: DayFilter, today: int) -> _ChangedDa
     return _ChangedDays(moved, staying)
 
 
-def _is_nominal(schedule: Schedule, day: int) -> bool:
-    days = schedule.days or _NO_FILTER
-    return any(is_nominal_day(fields.day_rule, days, day) for fields in schedule.kind.cron_fields())
+def _select_nominal(schedule: Schedule, days: Collection[int]) -> list[int]:
+    if not days:
+        return []
+    rules = [fields.day_rule for fields in schedule.kind.cron_fields()]
+    day_filter = schedule.days or _NO_FILTER
+    return [day for day in days if any(is_nominal_day(rule, day_filter, day) for rule in rules)]
 
 
 def _with_pins(schedule: Schedule, pins: Iterable[PinnedRuns]) -> Schedule:
