@@ -73,7 +73,9 @@ _TRY_LOCK = _BY_ID.where(text(RUNNING)).with_for_update(skip_locked=True)
 _NEWEST_FIRST = select(backfills.c.data).order_by(backfills.c.id.desc())
 _OPEN = OPEN_BACKFILLS.order_by(backfills.c.id.desc())
 _OPEN_OF_JOB = _OPEN.where(backfills.c.job_id == bindparam("of"))
-_CHECKS = select(backfills.c.id, backfills.c.check_at).where(text(RUNNING))
+_CHECKS = (
+    select(backfills.c.id, backfills.c.check_at).where(text(RUNNING)).order_by(backfills.c.check_at)
+)
 
 _DUE_SOON = (
     select(timers.c.job_id)
@@ -148,7 +150,7 @@ class SqlBackfills(StoreBase, BackfillStore):
     @override
     @read_transaction
     def list_due_backfills(self, conn: Connection, now: Millis) -> Sequence[str]:
-        rows = conn.execute(_CHECKS.order_by(backfills.c.check_at))
+        rows = conn.execute(_CHECKS)
         return [row.id for row in rows if is_check_due(row.check_at, now)]
 
     @override
