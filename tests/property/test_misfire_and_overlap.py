@@ -62,7 +62,7 @@ class Outage:
         """The due fire times, found without the planner."""
         return [
             fire_time
-            for fire_time in fire_times(self.job, self.timer.fire_at)
+            for fire_time in fire_times(self.job, self.timer.fire_at, self.until)
             if self.job.spec.schedule.due(fire_time, self.job.id) <= self.until
         ]
 

@@ -71,11 +71,11 @@ def expressions(draw: st.DrawFn, at_hours: st.SearchStrategy[str] = hours) -> st
 def changes(zone: str) -> list[int]:
     """When the clocks of a zone change, in seconds since the epoch."""
     info = zone_offsets(zone).zone
-    found = []
+    found, after = [], offset_at(info, 0)
     for day in range(0, (LAST_YEAR - 1970) * 365 * 86_400, 86_400):
         low, high = day, day + 86_400
-        if offset_at(info, low) != offset_at(info, high):
-            before = offset_at(info, low)
+        before, after = after, offset_at(info, high)
+        if before != after:
             while high - low > 1:
                 middle = (low + high) // 2
                 low, high = (middle, high) if offset_at(info, middle) == before else (low, middle)

@@ -44,6 +44,7 @@ def days_from(first, count):
     return [first + timedelta(offset) for offset in range(count)]
 
 
+@cache
 def instant(day, clock, zone):
     """When cron runs a fixed time: at its first occurrence, or at the change that skips it."""
     wall = datetime.combine(day, clock)
@@ -80,10 +81,12 @@ def schedule_of(fields, days):
 def day_by_numpy(nominal, rule, busdays):
     """The day on which a nominal day runs, or ``None``. For a business day, that is the first."""
     if nth := rule.get("business_day"):
+        if nominal.day != 1:
+            return None
         month = np.datetime64(nominal, "M")
         start = (month + (nth < 0)).astype("datetime64[D]")
         found = np.busday_offset(start, nth - (nth > 0), "forward", busdaycal=busdays)
-        return found.item() if nominal.day == 1 and found.astype("datetime64[M]") == month else None
+        return found.item() if found.astype("datetime64[M]") == month else None
     roll = {"skip": "nat", "next": "forward", "previous": "backward"}[rule["when_closed"]]
     return np.busday_offset(nominal, 0, roll, busdaycal=busdays).item()
 
