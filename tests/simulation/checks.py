@@ -48,13 +48,23 @@ class Segment:
     """When it was changed, by the wall clock of whoever decided it; ``None``: never."""
 
 
-def segments(world: World, job_id: str) -> list[Segment]:
+def commits_by_job(world: World) -> dict[str, list[Commit]]:
+    """The commits that have written anything of each job."""
+    found: dict[str, list[Commit]] = defaultdict(list)
+    for commit in world.commits:
+        rows = (old or row for old, row in commit.executions.values())
+        for job_id in {*commit.jobs, *commit.timers, *(row.job_id for row in rows if row)}:
+            found[job_id].append(commit)
+    return found
+
+
+def segments(commits: list[Commit], job_id: str) -> list[Segment]:
     """The life of a job, from the changes of its definition and where its timer stood then."""
     found: list[Segment] = []
     job: Job | None = None
     first: Millis | None = None
     timer: Millis | None = None
-    for commit in world.commits:
+    for commit in commits:
         if commit.method == "claim":
             if job_id in commit.timers:
                 after = commit.timers[job_id][1]
@@ -137,8 +147,9 @@ def every_due_fire_time_is_covered_once(world: World) -> Iterator[str]:
     for row in world.state.executions.values():
         if row.trigger is TriggerKind.SCHEDULE:
             by_job[row.job_id].append(row)
+    commits = commits_by_job(world)
     for job_id, job in world.state.jobs.items():
-        life = segments(world, job_id)
+        life = segments(commits[job_id], job_id)
         wanted: dict[Millis, Segment] = {}
         for segment in life:
             for fire_time in fire_times(segment):

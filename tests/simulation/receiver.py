@@ -77,16 +77,21 @@ class Receiver:
 
     def __init__(self) -> None:
         self.calls: list[Call] = []
+        self._calls_of: dict[str, list[Call]] = {}
         self.script: Script = lambda _claim: OK
         self.by_job: dict[str, Script] = {}
         """Scripts for single jobs, by name; these go first."""
+
+    def add(self, call: Call) -> None:
+        self.calls.append(call)
+        self._calls_of.setdefault(call.job_id, []).append(call)
 
     def behaviour(self, claim: Claim) -> Behaviour:
         return self.by_job.get(claim.job.name, self.script)(claim)
 
     def of(self, job_id: str) -> list[Call]:
         """The calls of a job in the order in which they left."""
-        return [call for call in self.calls if call.job_id == job_id]
+        return list(self._calls_of.get(job_id, ()))
 
     def arrivals(self, job_id: str) -> list[Call]:
         """Those that arrived."""

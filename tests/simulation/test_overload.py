@@ -30,12 +30,7 @@ def _small_batches(monkeypatch):
 
 
 async def create(world, namespace, definitions):
-    node = world.living[0]
-    jobs = node.jobs.with_scope(CallerScope(namespace=namespace))
-    return [
-        (await node.ask(lambda fields=fields: jobs.create({"target": URL} | fields))).view.job
-        for fields in definitions
-    ]
+    return await world.create_all(({"target": URL} | fields for fields in definitions), namespace)
 
 
 async def add_load(world, namespace, rate, **fields):

@@ -230,6 +230,11 @@ class VirtualLoop(asyncio.BaseEventLoop):
 
     # --- what a simulation asks of it
 
+    def idle_for(self) -> float:
+        """Seconds in which no other callback will run; 0 if there is none at all."""
+        scheduled, ready = self._scheduled, self._ready  # type: ignore[attr-defined]
+        return scheduled[0]._when - self._time if scheduled and not ready else 0.0
+
     def add_ready(self, handles: list[asyncio.Handle]) -> None:
         """Run these callbacks as soon as the others that are ready."""
         self._ready.extend(handles)  # type: ignore[attr-defined]
