@@ -3,7 +3,6 @@
 import asyncio
 import json
 import logging
-import shutil
 import uuid
 from contextlib import ExitStack, contextmanager
 from functools import cache
@@ -14,24 +13,23 @@ import structlog
 
 from tests.simulation.alerts.caps import lower
 from tests.simulation.alerts.clock import EPOCH, now
-from tests.support.copies import quick_folder
+from tests.simulation.database import NodeStore, SimDatabase
 from tests.support.postgres import new_database
 from tests.support.replicated_store import ComparedStore
 from tests.support.shared_routes import shared_api
-from tests.support.stores import _ByCallersClock, _migrated
+from tests.support.stores import _ByCallersClock
 from tests.support.virtual_loop import PROCESS, Process
 from tocsin.delivery.executors.base import Outcome
 from tocsin.delivery.http import HttpOutcome
-from tocsin.domain.errors import StoreFull
 from tocsin.domain.executions.model import ErrorKind, Timings
 from tocsin.domain.instant import format_instant
+from tocsin.engine.maintenance.clock_rewind import WATERMARK_KEY
 from tocsin.node.node import Node
 from tocsin.node.settings import Settings
 from tocsin.services.common.ids import Uuid7
 from tocsin.services.jobs.targets.registry import SCHEMAS
 from tocsin.services.workers.process import WorkerThread
 from tocsin.store.postgres import PostgresStore
-from tocsin.store.sqlite import InlineRunner, SqliteStore
 
 STORES = ("sqlite", "postgres", "replicated")
 
@@ -44,7 +42,7 @@ SLOW_POLLING = {
     "poll_interval": "15s",
     "claim_horizon": "30s",
     "heartbeat_interval": "15s",
-    "lease_ttl": "30s",
+    "lease_ttl": "31s",  # With two heartbeats or less, every check for dead nodes is a write.
     "adopt_interval": "1m",
     "retention_interval": "10m",
 }
@@ -145,37 +143,6 @@ class _Server:
         await self._ended.wait()
 
 
-class _Disk(InlineRunner):
-    full = False
-    pending = None
-
-    async def write(self, work, *, first=False):
-        if self.full:
-            raise StoreFull("no space is left for /srv/private/tocsin.db")
-        self.pending = None
-        return work()
-
-
-class _Sqlite(SqliteStore):
-    """Repeats the query that runs every second only after a write, which alone can change it."""
-
-    def __init__(self, path, disk):
-        super().__init__(path, runner=disk)
-        self._disk = disk
-
-    async def pending_work(self, now, **options):
-        if self._disk.pending is None:
-            self._disk.pending = await super().pending_work(now, **options)
-        return self._disk.pending
-
-    async def record_availability(self, now, *, gap):
-        """The most frequent write changes nothing that the query reads."""
-        pending = self._disk.pending
-        outage = await super().record_availability(now, gap=gap)
-        self._disk.pending = pending
-        return outage
-
-
 class _InlinePostgres(PostgresStore):
     """Uses no threads, and the virtual clock instead of the server's."""
 
@@ -203,7 +170,8 @@ class Deployment:
         self.polling = SLOW_POLLING
         self.replaced_targets = ()
         """The kinds of target, besides URLs, whose calls go to ``respond``."""
-        self.disk = _Disk()
+        self.sqlite = SimDatabase()
+        """The database, if the store is SQLite."""
         self.clock = _Clock()
         self.warning = ""
         """The latest response's ``Tocsin-Warning`` header."""
@@ -240,9 +208,6 @@ class Deployment:
             )
             if self._kind == "postgres":
                 self._database = new_database()
-            elif self._kind == "sqlite":
-                self._database = stack.enter_context(quick_folder()) / "tocsin.db"
-                shutil.copyfile(_migrated(), self._database)
             yield
 
     def _log(self, _logger, _level, event):
@@ -256,7 +221,7 @@ class Deployment:
 
     async def _open_store(self):
         if self._kind == "sqlite":
-            store = _Sqlite(self._database, self.disk)
+            store = NodeStore(self.sqlite)
         elif self._kind == "postgres":
             store = _InlinePostgres(self._database)
         elif self._stores:
@@ -264,6 +229,8 @@ class Deployment:
         else:
             store = ComparedStore()
         await store.open()
+        # Without this mark, the first node would search the empty tables for rows to replan.
+        await store.set_metadata(WATERMARK_KEY, str(self.clock.now()), if_value=None)
         self._stores.append(store)
         return store
 
@@ -304,6 +271,7 @@ class Deployment:
             process.kill()
         for store in self._stores:
             await store.close()
+        await self.sqlite.close()
 
     async def request(self, method, url, body=None, namespace="default", key=None, headers=None):
         """Return status and body from any node; raises ``ConnectionError``."""

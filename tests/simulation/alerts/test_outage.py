@@ -29,7 +29,7 @@ def simulate(story):
 async def disk(world, *durations):
     """Let the disk be full and free in turn."""
     for duration in durations:
-        world.deployment.disk.full = not world.deployment.disk.full
+        world.deployment.sqlite.full = not world.deployment.sqlite.full
         await asyncio.sleep(duration)
 
 

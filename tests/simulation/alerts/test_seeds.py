@@ -7,6 +7,7 @@ import pytest
 
 from tests.simulation.alerts.scenario import Scenario
 from tests.simulation.alerts.world import World
+from tests.simulation.database import SimDatabase
 from tests.support.scale import seeds
 
 
@@ -37,8 +38,11 @@ def test_the_oracle_times_a_message_from_when_it_became_due(seed):
 
 
 @pytest.mark.slow
-def test_a_seed_replays_exactly():
-    assert simulate(7).trace == simulate(7).trace
+def test_a_seed_replays_exactly(monkeypatch):
+    """Also if every poll reaches the database."""
+    first = simulate(7).trace
+    monkeypatch.setattr(SimDatabase, "remember", lambda *_: None)
+    assert simulate(7).trace == first
 
 
 def test_the_oracle_shares_no_code_with_the_product():

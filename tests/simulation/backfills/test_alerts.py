@@ -102,7 +102,7 @@ def test_a_stalled_backfill_is_reported_once_and_recovers():
         await site.api("PUT", "/pools/db", {"concurrency": 0})
         await site.add_job(pool="db")
         await site.backfill()
-        await asyncio.sleep(15 * MINUTE)
+        await site.fast_forward(15 * MINUTE)
         assert await site.down() == []
         await asyncio.sleep(MINUTE + ALERT_WITHIN)
         assert await site.down() == [["backfill/load"]]

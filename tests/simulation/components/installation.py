@@ -4,9 +4,7 @@ import asyncio
 import json
 import random
 import re
-import sqlite3
 from collections import defaultdict
-from contextlib import closing
 from urllib.parse import urlsplit
 
 import pytest
@@ -57,10 +55,15 @@ class Installation:
     async def kill(self, name):
         await self.deployment.stop(self._process(name), graceful=False)
 
+    async def fast_forward(self, seconds):
+        """Let idle time pass, of which the nodes see only the start and the last two minutes."""
+        await asyncio.sleep(20)
+        await self.deployment.skip(seconds - 20 - 2 * MINUTE)
+        await asyncio.sleep(2 * MINUTE)
+
     def execute(self, sql):
-        """Run SQL on the SQLite file, as another program would."""
-        with closing(sqlite3.connect(self.deployment._database)) as connection:
-            connection.executescript(sql)
+        """Run SQL on the SQLite database, as another program would."""
+        self.deployment.sqlite.driver.executescript(sql)
 
     async def api(self, method, path, body=None, *, namespace="default", key=None, status=None):
         url = path if path == "/metrics" else f"/api/v1{path}"

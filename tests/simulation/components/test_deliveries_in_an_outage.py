@@ -41,6 +41,7 @@ def outage(site, methods=("read", "write"), *, hangs=False):
             await ended.wait()
         raise StoreUnavailable("the database cannot be reached")
 
+    site.deployment.sqlite.forget()  # So that polls fail too.
     with ExitStack() as stack:
         for store in site.deployment._stores:
             for method in methods:
@@ -130,10 +131,10 @@ def test_refused_deliveries_are_reported_with_their_number_and_times(store, hang
 def test_a_delivery_that_met_a_full_disk_is_reported():
     async def story(site):
         path = await add_hook(site)
-        site.deployment.disk.full = True
+        site.deployment.sqlite.full = True
         assert await deliver(site, path) == 507
         await sleep(20)
-        site.deployment.disk.full = False
+        site.deployment.sqlite.full = False
         await site.deployment.stop(site.deployment.running[0], graceful=True)
         await site.start("node-1")
         await sleep(MINUTE)

@@ -1,7 +1,5 @@
 """Finished one-off jobs expire on a whole node, in virtual time."""
 
-import asyncio
-
 import pytest
 
 from tests.simulation.components.installation import MINUTE, simulate
@@ -24,13 +22,13 @@ def test_finished_one_off_jobs_expire_if_the_setting_is_on(is_on, monkeypatch):
         await site.api("PUT", "/jobs/daily", job | {"schedule": {"every": "1d"}})
         failing = {"target": {"url": "https://example.com/", "body": {}}, "success": ["204"]}
         await site.api("PUT", "/jobs/failed", job | failing)
-        await asyncio.sleep(30 * MINUTE)
+        await site.fast_forward(30 * MINUTE)
         await site.api("POST", "/jobs/again/trigger")
         assert len(await names()) == 4
-        await asyncio.sleep(40 * MINUTE)
+        await site.fast_forward(40 * MINUTE)
         assert await names() == {"again", "daily", "failed"} | (set() if is_on else {"done"})
         assert [one["closed_at"] for one in await site.incidents()] == [None]
         entries = (await site.api("GET", "/audit?action=job.delete"))["items"]
         assert [entry["after"] for entry in entries] == [{"note": "expired"}] * is_on
 
-    simulate(story, **({"finished_job_retention": "1h"} if is_on else {}))
+    simulate(story, retention_interval="1m", **({"finished_job_retention": "1h"} if is_on else {}))

@@ -59,7 +59,11 @@ class Received:
 class World:
     def __init__(self, store="sqlite"):
         self.deployment = Deployment(store, random.Random(0), self._respond)
-        self.deployment.polling = SLOW_POLLING | {"retention": "400d", "retention_interval": "1h"}
+        self.deployment.polling = SLOW_POLLING | {
+            "retention": "400d",
+            "retention_interval": "1h",
+            "connect_ahead": "0s",  # After each skip, the forecast would be read every second.
+        }
         self.namespaces = {}
         self.errors = []
         """Exceptions in the node."""
