@@ -88,7 +88,15 @@ export default defineConfig({
     chunkSizeWarningLimit: 970,
     rolldownOptions: {
       input: { index: "index.html", manual: "src/manual/main.ts" },
-      output: { codeSplitting: { groups: [{ name: entryChunkName, debugName: "first" }] } },
+      output: {
+        codeSplitting: {
+          groups: [
+            { name: entryChunkName, debugName: "first" },
+            // What the other pages share would otherwise be 70 files, of which a page needs up to 40.
+            { name: "shared", minShareCount: 2 },
+          ],
+        },
+      },
     },
     assetsInlineLimit: 0,
   },
