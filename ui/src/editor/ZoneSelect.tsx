@@ -20,6 +20,8 @@ export function ZoneSelect({
       data={withCurrentValue(allZones(), rest.value)}
       searchable
       limit={80}
+      // The closed list would otherwise be rendered again with each keystroke in the form.
+      comboboxProps={{ keepMounted: false }}
       allowDeselect={false}
       onChange={(zone) => zone && onChange(zone)}
       {...rest}

@@ -7,6 +7,7 @@ import { Link } from "react-router";
 import { messageOf } from "../api/problem";
 import { Guarded } from "../components/Guarded";
 import { useTitle } from "../lib/useTitle";
+import { UpdatesCollapsed } from "./inputs";
 import { Notices } from "./Notices";
 import type { Identified } from "./resource";
 import type { Editor } from "./useEditor";
@@ -44,7 +45,7 @@ export function FormPage<F, Out extends Identified>({
       <Notices editor={editor} fields={fields} />
       <div className="grid cols-main">
         <form ref={fields} className="panel" {...formProps(editor)}>
-          {children}
+          <UpdatesCollapsed value={editor.problem !== null}>{children}</UpdatesCollapsed>
           <div className="editor-foot">
             <SubmitButton editor={editor} />
             {actions}

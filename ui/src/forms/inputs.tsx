@@ -1,5 +1,5 @@
 import { Button, TextInput, type TextInputProps } from "@mantine/core";
-import { type ReactNode, useState } from "react";
+import { createContext, memo, type ReactNode, useContext, useState } from "react";
 import { errorsAt } from "../lib/fields";
 import type { Identified } from "./resource";
 import type { Editor } from "./useEditor";
@@ -26,6 +26,15 @@ export function Section({
   );
 }
 
+/** Whether collapsed sections must be up to date, because the form looks for errors in them. */
+export const UpdatesCollapsed = createContext(true);
+
+/** Keeps its previous children while `frozen`. Most inputs of a form are in collapsed sections. */
+const Freeze = memo(
+  ({ children }: { frozen: boolean; children: ReactNode }) => children,
+  (_, next) => next.frozen,
+);
+
 /** A collapsed section. The form expands it when one of its inputs has an error. */
 export function Advanced({
   title,
@@ -40,13 +49,21 @@ export function Advanced({
   open?: boolean;
 }) {
   const [initiallyOpen] = useState(open);
+  const [expanded, setExpanded] = useState(open);
+  const updatesCollapsed = useContext(UpdatesCollapsed);
   return (
-    <details className="advanced" open={initiallyOpen}>
+    <details
+      className="advanced"
+      open={initiallyOpen}
+      onToggle={(event) => setExpanded(event.currentTarget.open)}
+    >
       <summary>
         {title}
         {summary && <span className="dim">{summary}</span>}
       </summary>
-      {plain ? children : <div className="fields">{children}</div>}
+      <Freeze frozen={!expanded && !updatesCollapsed}>
+        {plain ? children : <div className="fields">{children}</div>}
+      </Freeze>
     </details>
   );
 }

@@ -47,10 +47,12 @@ export function useZone(): string {
   );
 }
 
+let zones: string[] | undefined;
+
 /** All time zones that the browser supports, including UTC. */
 export function allZones(): string[] {
-  const known = Intl.supportedValuesOf("timeZone");
-  return known.includes("UTC") ? known : ["UTC", ...known];
+  zones ??= [...new Set(["UTC", ...Intl.supportedValuesOf("timeZone")])];
+  return zones;
 }
 
 const SINGLE_KEYS_KEY = "tocsin.single-keys";

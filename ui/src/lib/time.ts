@@ -20,7 +20,14 @@ function cachedFormatter(zone: string, kind: string, options: Intl.DateTimeForma
   return found;
 }
 
+/** Formatting is slow, and a page needs the parts of each time several times in each render. */
+const knownParts = new Map<string, Record<string, string>>();
+const MAX_KNOWN_PARTS = 2_000;
+
 function dateParts(at: number, zone: string): Record<string, string> {
+  const key = `${zone}|${Math.floor(at / SECOND)}`;
+  const known = knownParts.get(key);
+  if (known) return known;
   const found = cachedFormatter(zone, "parts", {
     year: "numeric",
     month: "2-digit",
@@ -30,7 +37,10 @@ function dateParts(at: number, zone: string): Record<string, string> {
     second: "2-digit",
     weekday: "short",
   }).formatToParts(at);
-  return Object.fromEntries(found.map((part) => [part.type, part.value]));
+  const parts = Object.fromEntries(found.map((part) => [part.type, part.value]));
+  if (knownParts.size >= MAX_KNOWN_PARTS) knownParts.clear();
+  knownParts.set(key, parts);
+  return parts;
 }
 
 /** `2026-11-27 14:03:05 UTC+1`, with milliseconds unless they are zero. */
