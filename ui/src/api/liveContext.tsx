@@ -13,6 +13,7 @@ import { requestContext } from "./client";
 import { type LiveEvent, type LiveState, LiveStream } from "./live";
 import { isMissing } from "./problem";
 import { queryKeys } from "./queries";
+import { refetchAfterEvent } from "./refetch";
 
 const Context = createContext<LiveStream | null>(null);
 
@@ -32,13 +33,10 @@ export function LiveProvider({ children }: { children: ReactNode }) {
       timer = undefined;
       lastRefresh = Date.now();
       for (const key of staleKeys) {
-        void client.invalidateQueries(
-          {
-            queryKey: [key],
-            predicate: ({ state }) => !hasManyPages(state.data) && !isMissing(state.error),
-          },
-          { cancelRefetch: false },
-        );
+        refetchAfterEvent(client, {
+          queryKey: [key],
+          predicate: ({ state }) => !hasManyPages(state.data) && !isMissing(state.error),
+        });
       }
       staleKeys.clear();
     };
