@@ -4,7 +4,7 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from playwright.sync_api import Browser, sync_playwright
+from playwright.sync_api import Browser, Page, sync_playwright
 
 from tests.suite.needs import CHROMIUM, require
 
@@ -12,7 +12,11 @@ FLAGS = [
     "--no-sandbox",
     "--disable-gpu",
     "--disable-software-rasterizer",
-    "--js-flags=--no-opt --no-maglev",  # no page lives long enough to gain by optimising
+    # No page lives long enough to gain by optimising, but the next page uses the same bytecode.
+    "--js-flags=--no-opt --no-maglev --no-flush-bytecode --min-semi-space-size=16",
+    # The tabs of a context share a process, and so its compiled code.
+    "--process-per-site",
+    "--renderer-process-limit=1",
     # Fewer processes: a new context costs a quarter less.
     "--in-process-gpu",
     "--enable-features=NetworkServiceInProcess2",
@@ -38,3 +42,9 @@ def chromium() -> Iterator[Browser]:
         )
         yield browser
         browser.close()
+
+
+def skip_pixels(page: Page) -> None:
+    """Rasterize only a corner of the page, until it is resized. Layout and input are unchanged."""
+    session = page.context.new_cdp_session(page)
+    session.send("Emulation.setVisibleSize", {"width": 16, "height": 16})

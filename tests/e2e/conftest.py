@@ -14,34 +14,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import (
-    Browser,
-    BrowserContext,
-    ConsoleMessage,
-    Locator,
-    Page,
-    Request,
-    expect,
-)
+from playwright.sync_api import BrowserContext, ConsoleMessage, Locator, Page, Request, expect
 
-from tests.e2e.browser import chromium
+from tests.e2e.browser import chromium, skip_pixels
+from tests.e2e.contexts import ContextPool, port_option
 from tests.support.process import KEY, WAIT_TIMEOUT, Receiver, Tocsin
 from tocsin.node import databases
 
 ROOT = Path(__file__).parents[2]
-STATIC = ROOT / "src/tocsin/ui/static"
 AXE = ROOT / "ui/node_modules/axe-core/axe.min.js"
 
 WCAG = ("wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice")
-
-DESKTOP = {
-    "viewport": {"width": 1280, "height": 800},
-    "timezone_id": "Europe/Berlin",
-    "reduced_motion": "reduce",  # the CPU paints each frame of an animation
-}
-
-WAIT_TIMEOUT_MS = 1_000 * WAIT_TIMEOUT
-"""How long a page may take to show what is expected, on a machine that is busy otherwise."""
 
 LAG_MS = int(os.environ.get("TOCSIN_TEST_BROWSER_LAG", "0"))
 """Delays the page's timers, renders and requests, to expose tests that do not wait for them."""
@@ -80,14 +63,15 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 
 @pytest.fixture(scope="package")
-def browser() -> Iterator[Browser]:
-    """One browser for these tests; each has a context of its own.
+def contexts() -> Iterator[ContextPool]:
+    """The contexts of one browser.
 
     It must end before any other test runs: Playwright keeps an event loop running in its thread.
     """
-    expect.set_options(timeout=WAIT_TIMEOUT_MS)
-    with chromium() as started:
-        yield started
+    expect.set_options(timeout=1_000 * WAIT_TIMEOUT)
+    lag = f"({LAG_SCRIPT})({LAG_MS})" if LAG_MS else ""
+    with chromium() as browser:
+        yield ContextPool(browser, f"{KEEP_TOASTS}; {lag}")
 
 
 @pytest.fixture(scope="module")
@@ -115,6 +99,8 @@ def empty_database(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @contextmanager
 def running(node: Tocsin) -> Iterator[Tocsin]:
     """Run a node, which must not log a traceback."""
+    if "--port" not in node.options:
+        node.options += port_option()
     try:
         yield node.start()
     finally:
@@ -206,7 +192,8 @@ class Visit:
             self.page.evaluate(AXE.read_text("utf-8"))
         found = self.page.evaluate(
             """async (runOnly) => {
-              const {violations} = await axe.run(document, {runOnly, resultTypes: ['violations']});
+              const {violations} = await axe.run(document, {runOnly, resultTypes: ['violations'],
+                selectors: false, preload: {assets: ['media']}});
               return violations.map(one => ({id: one.id, impact: one.impact,
                 nodes: one.nodes.slice(0, 4).map(node => node.html.slice(0, 200)
                   + ' — ' + node.failureSummary.slice(0, 300))}));
@@ -245,24 +232,21 @@ VisitFactory = Callable[..., Visit]
 
 
 @pytest.fixture
-def visit(browser: Browser, request: pytest.FixtureRequest) -> Iterator[VisitFactory]:
-    """Opens contexts, signed in unless the key is `None`; none of them may have a problem."""
+def visit(contexts: ContextPool, request: pytest.FixtureRequest) -> Iterator[VisitFactory]:
+    """Opens isolated tabs, signed in unless the key is `None`; none may have a problem."""
     visits: list[Visit] = []
+    stack = ExitStack()
 
     def make(
         *, at: Tocsin | None = None, base: str = "", key: str | None = KEY, **options: Any
     ) -> Visit:
         base = base or f"http://127.0.0.1:{(at or request.getfixturevalue('node')).port}"
-        context = browser.new_context(**DESKTOP | options)
-        context.set_default_timeout(WAIT_TIMEOUT_MS)
-        context.add_init_script(KEEP_TOASTS)
-        if LAG_MS:
-            context.add_init_script(f"({LAG_SCRIPT})({LAG_MS})")
+        page = stack.enter_context(contexts.new_page(base, **options))
+        skip_pixels(page)
         if key is not None:
-            answer = context.request.post(f"{base}/api/v1/session", data={"key": key})
+            answer = page.request.post(f"{base}/api/v1/session", data={"key": key})
             assert answer.ok, answer.text()
-        page = context.new_page()
-        made = Visit(page=page, base=base, context=context)
+        made = Visit(page=page, base=base, context=page.context)
 
         def on_console(message: ConsoleMessage) -> None:
             # That a request was refused is shown on the page, and looked at there.
@@ -280,7 +264,6 @@ def visit(browser: Browser, request: pytest.FixtureRequest) -> Iterator[VisitFac
         visits.append(made)
         return made
 
-    yield make
-    for one in visits:
-        one.context.close()
+    with stack:
+        yield make
     assert [problem for one in visits for problem in one.problems] == []

@@ -6,6 +6,7 @@ from typing import Literal
 import pytest
 from playwright.sync_api import Page, expect
 
+from tests.e2e.browser import skip_pixels
 from tests.e2e.conftest import Visit
 from tests.support.scale import sampled
 
@@ -42,6 +43,7 @@ FIRST_PAGE = 300_000
 def resize(look: Visit, width: int, height: int = 800) -> None:
     """Change the size of the window, and wait until the page has followed."""
     look.page.set_viewport_size({"width": width, "height": height})
+    skip_pixels(look.page)
     look.page.evaluate("new Promise(go => requestAnimationFrame(() => requestAnimationFrame(go)))")
     look.settle()
 

@@ -149,7 +149,7 @@ def test_a_tooltip_shows_the_exact_time_in_the_selected_zone(
 def test_a_tooltip_stays_while_hovered_and_escape_closes_it(
     visit: VisitFactory, names: list[str]
 ) -> None:
-    look = visit()
+    look = visit(own_context=True)
     look.page.clock.install()
     page = look.open("/cluster")
     look.settle()

@@ -22,7 +22,7 @@ from typer.testing import CliRunner
 
 from tests.api.harness import EXECUTIONS, JOB, serving
 from tests.api.runners.commands import CommandLab
-from tests.e2e.conftest import STATIC
+from tests.e2e.contexts import STATIC
 from tests.released.examples import AWS_KEY, EXAMPLES, MINIMAL
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import HOUR, MINUTE

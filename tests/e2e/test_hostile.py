@@ -10,7 +10,8 @@ from urllib.parse import urlsplit
 import pytest
 from playwright.sync_api import Request, Route, expect
 
-from tests.e2e.conftest import STATIC, NodeFactory, VisitFactory
+from tests.e2e.conftest import NodeFactory, VisitFactory
+from tests.e2e.contexts import STATIC
 from tests.e2e.layout import FIRST_PAGE
 from tests.support.process import KEY, Receiver, Tocsin, now_ms, rfc3339, wait_until
 from tests.support.scale import sampled
@@ -92,7 +93,7 @@ def test_fires_are_counted_down_by_the_clock_of_the_server(
     node.client.put(
         "/api/v1/jobs/by-the-server", json={"schedule": {"at": at}, "target": {"log": "x"}}
     ).raise_for_status()
-    look = visit()
+    look = visit(own_context=True)
     look.page.clock.install(time=(now_ms() + hours * HOUR) / 1_000)
     page = look.open("/jobs?text=by-the-server")
     expect(page.locator("[data-job=by-the-server] time").first).to_have_text(

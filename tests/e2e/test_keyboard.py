@@ -106,10 +106,11 @@ def go(page: Page, wanted: Locator, *, most: int = 120) -> None:
     wanted.wait_for()
     for _ in range(most):
         page.keyboard.press("Tab")
-        assert page.evaluate(STOP) == []
-        if wanted.evaluate(
-            "one => one === document.activeElement || one.contains(document.activeElement)"
-        ):
+        problems, is_reached = wanted.evaluate_all(
+            f"([wanted]) => [({STOP})(), wanted?.contains(document.activeElement)]"
+        )
+        assert problems == []
+        if is_reached:
             return
     raise AssertionError(f"not reached by {most} times Tab: {wanted}")
 
@@ -138,7 +139,7 @@ def test_from_a_new_job_to_its_repair_by_keys_alone(
     keys.press("Control+a")
     keys.type("1d")
     go(page, page.get_by_role("textbox", name="URL"))
-    keys.type(receiver.url("/status?code=500"))
+    keys.insert_text(receiver.url("/status?code=500"))
     go(page, page.locator("summary", has_text="Retries"))
     keys.press("Enter")
     go(page, page.get_by_role("textbox", name="Maximum attempts"))

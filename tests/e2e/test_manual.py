@@ -83,5 +83,5 @@ def test_a_reader_navigates_by_the_sidebar_and_sees_pictures(visit, device, sche
 
 def test_the_manual_follows_the_colour_scheme_chosen_in_the_web_ui(visit):
     reader = visit(key=None, color_scheme="light")
-    reader.context.add_init_script("localStorage.setItem('mantine-color-scheme-value', 'dark')")
+    reader.page.add_init_script("localStorage.setItem('mantine-color-scheme-value', 'dark')")
     expect(reader.open("/manual/").locator("html")).to_have_css("color-scheme", "dark")

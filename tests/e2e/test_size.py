@@ -6,7 +6,8 @@ import re
 
 import pytest
 
-from tests.e2e.conftest import ROOT, STATIC
+from tests.e2e.conftest import ROOT
+from tests.e2e.contexts import STATIC
 from tests.e2e.layout import FIRST_PAGE
 
 
