@@ -34,6 +34,8 @@ NODE_ADDRESS = re.compile(
     r"|https://(tocsin|other)\.example\.com(:8443)?"
     r"|https://healthchecks\.io"  # Tocsin has its API.
 )
+FIRST_IN_SHELL = re.compile(r"(?:^|(?<=\$\())tocsin ([\w ./:=-]+)(?= [>|] |\))")
+"""A plain command whose output is redirected, piped or substituted."""
 
 
 class Sandbox:
@@ -130,7 +132,7 @@ class Sandbox:
         if "serve" in words:
             self._serve(words)
             return ""
-        command = self._with_prerequisites(command)
+        command = FIRST_IN_SHELL.sub(self._run_ahead, self._with_prerequisites(command), count=1)
         if words[0] == "export":
             output = self.run("/bin/bash", "-ec", f"{command}\n{shutil.which('env')} -0")
             self.env = dict(pair.split("=", 1) for pair in output.split("\0") if pair)
@@ -153,6 +155,15 @@ class Sandbox:
             if words[0] == "curl":  # Channel tests and batches report failures with status 200.
                 assert not re.search(r'"(error":"|problem":\{)', output), output
         return output
+
+    def _run_ahead(self, match):
+        """Run a command in a fork, and return one that gives its output to the shell."""
+        done = run_tocsin(
+            *match[1].split(), env=self.env, cwd=self.folder, stdin=KEY, stderr=subprocess.PIPE
+        )
+        assert done.returncode == 0, done.stdout + done.stderr
+        (self.folder / "output").write_text(done.stdout, "utf-8")
+        return "cat output"
 
     def _with_prerequisites(self, command):
         node = self.node
