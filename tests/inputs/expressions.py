@@ -61,8 +61,6 @@ def find_expressions() -> Inventory:
 
     inventory = Inventory([], set())
     for name, tree in trees.items():
-        functions = (node for node in ast.walk(tree) if isinstance(node, _FUNCTIONS))
-        in_functions = {id(node) for function in functions for node in ast.walk(function)}
         for call in filter(_is_call_of_re, ast.walk(tree)):
             function = call.func.attr
             flags = [keyword.value for keyword in call.keywords if keyword.arg == "flags"]
@@ -72,7 +70,7 @@ def find_expressions() -> Inventory:
                     *(_evaluate(node, modules[name]) for node in (call.args[0], *flags))
                 )
             except NameError:
-                if id(call) in in_functions:
+                if _is_in_function(call, tree):
                     inventory.built_at_runtime.add(name)
                 else:
                     found = dict.fromkeys(
@@ -105,6 +103,10 @@ def find_browser_expressions() -> list[Expression]:
                 flags = sum(re.RegexFlag[letter.upper()] for letter in letters if letter in "ims")
                 found.append(Expression(path.name, re.compile(source, flags), "findall"))
     return found
+
+
+def _is_in_function(call: ast.Call, tree: ast.Module) -> bool:
+    return any(call in ast.walk(node) for node in ast.walk(tree) if isinstance(node, _FUNCTIONS))
 
 
 def _is_call_of_re(node: ast.AST) -> bool:

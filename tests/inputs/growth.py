@@ -114,8 +114,10 @@ def find_growth(read: Read, make: Make, size: int, *, floor: float) -> str | Non
 def find_growth_up_to(read: Read, make: Make, limit: int, *, floor: float) -> str | None:
     """The same for an input of any size up to ``limit``, with one call if it is cheap."""
     size = min(limit, _FIRST_SIZE)
-    if measure(read, make(size)) < floor:
+    cost = measure(read, make(size))
+    if cost < floor:
         return None
-    return find_growth(read, make, size // 10, floor=0) or (
-        find_growth(read, make, limit // 10, floor=0) if limit > size else None
-    )
+    is_linear = cost < LIMIT * measure(read, make(max(1, size // 10 - 1))) < math.inf
+    if not is_linear and (growth := find_growth(read, make, size // 10, floor=0)):
+        return growth
+    return find_growth(read, make, limit // 10, floor=0) if limit > size else None

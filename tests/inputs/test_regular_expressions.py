@@ -54,8 +54,9 @@ def test_every_regular_expression_takes_linear_time():
         if callable(build)
         for pattern in build()
     ]
+    distinct = {(use.pattern, use.method): use for use in (*inventory.expressions, *examples)}
 
-    faults = list(filter(None, map(find_fault, [*inventory.expressions, *examples])))
+    faults = list(filter(None, map(find_fault, distinct.values())))
 
     assert not faults, "\n".join(faults)
 
