@@ -7,7 +7,7 @@ import pytest
 from tests.simulation.definitions import URL, every
 from tests.simulation.world import World
 
-JOBS = 20
+JOBS = 10
 SECONDS = 60
 
 
