@@ -13,6 +13,7 @@ from pathlib import Path
 from tests.support.process import Tocsin, die_together, now_ms, resident_bytes, rfc3339, wait_until
 from tests.support.refused import REFUSED
 from tests.support.runner_host import Host
+from tests.support.single_file import download
 
 from bench.context import Bench
 from bench.report import Figure, Figures, percentile
@@ -39,7 +40,7 @@ def run(bench: Bench, *, postgres: bool = False) -> list[Figure]:
         with (
             bench.cluster(postgres=postgres) as cluster,
             bench.directory() as directory,
-            closing(Host(directory)) as host,
+            closing(Host(directory, download=download())) as host,
         ):
             node = cluster.first
             host.define(note='exec date +"$TOCSIN_FIRE_TIME %s.%N" >>"$HOST_FOLDER/starts"')
