@@ -248,7 +248,7 @@ def test_killed_while_it_makes_its_database(seed: int, node: NodeFactory) -> Non
     for _ in range(3):
         tocsin.start(ready=False)
         wait_until(tocsin.database.exists, "the file is there", poll=0.001)
-        time.sleep(dice.uniform(0, 0.15))  # any moment of the migration
+        time.sleep(dice.uniform(0, 0.06))  # any moment of the migration
         tocsin.kill()
     tocsin.start()
     tocsin.post("/jobs", {"name": "first", "schedule": {"at": FAR}, "target": {"log": "here"}})

@@ -2,15 +2,13 @@
 
 import os
 import signal
-import subprocess
-import sys
 
 import orjson
 import pytest
 
 import tocsin
 from tests.support.forks import COLD_WORKERS
-from tests.support.process import Tocsin, clean_environment, wait_until
+from tests.support.process import Tocsin, clean_environment, run_tocsin, wait_until
 from tests.support.scale import sampled
 from tests.support.workers import find_workers, is_worker
 
@@ -43,15 +41,9 @@ def test_a_worker_starts_when_it_is_needed_and_ends_with_its_node(node, ending):
 
 
 def test_a_worker_does_not_run_the_program_that_embeds_the_node(tmp_path):
-    (tmp_path / "program.py").write_text(PROGRAM)
-    done = subprocess.run(
-        [sys.executable, "program.py"],
-        cwd=tmp_path,
-        env=clean_environment(),
-        capture_output=True,
-        text=True,
-        check=True,
-    )
+    (script := tmp_path / "program.py").write_text(PROGRAM)
+    done = run_tocsin(script=script, env=clean_environment(COLD_WORKERS), cwd=tmp_path)
+    assert done.returncode == 0, done.stdout
     assert done.stdout.count("started") == 1
     assert "'action': 'create'" in done.stdout
 

@@ -17,6 +17,11 @@ PRELOADED = (
     "tocsin.services.workers.workspace",
 )
 
+READ_PATHS = (
+    *("audit", "channels", "cluster", "executions", "incidents", "jobs", "jobs/daily"),
+    *("jobs/daily/executions", "monitors", "monitors/backup", "monitors/backup/reports", "stats"),
+)
+
 
 def warm_up_for_nodes() -> None:
     """Prepare ``tocsin serve``. This must also work with the source of the latest release."""
@@ -50,13 +55,17 @@ async def _use_a_node(folder: str) -> None:
 
     settings = {"bootstrap_key": "warm-up-" * 5, "secret_key": "ab" * 32, "lease_ttl": "5m"}
     async with Node(database=f"sqlite:///{folder}/tocsin.db", **settings) as node:
-        request, daily = node.client.request, {"name": "daily", "schedule": {"cron": "0 0 * * *"}}
-        await request("POST", "/monitors", daily | {"name": "backup"})
-        await request("POST", "/monitors/backup/reports", {"status": "succeeded"})
-        await request("POST", "/jobs", daily | {"target": {"log": "hello"}})
+        request, daily = node.client.request, {"schedule": {"cron": "0 0 * * *"}}
+        job = daily | {"target": {"log": "hello"}}
+        await request("PUT", "/secrets/TOKEN", {"value": "warm-up"})
+        await request("POST", "/jobs", job | {"name": "daily"})
+        resources = {"jobs": [job | {"name": "other"}], "monitors": [daily | {"name": "backup"}]}
+        await request("POST", "/apply", {"resources": resources})
+        for status in ("failed", "succeeded"):
+            await request("POST", "/monitors/backup/reports", {"status": status})
         execution = await request("POST", "/jobs/daily/trigger")
         while not execution["finished_at"]:
             await asyncio.sleep(0.02)
             execution = await request("GET", f"/executions/{execution['id']}")
-        for path in ("jobs", "jobs/daily/executions", "monitors", "incidents", "stats"):
+        for path in READ_PATHS:
             await request("GET", f"/{path}")
