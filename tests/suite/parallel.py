@@ -1,6 +1,7 @@
 """Runs the collected tests in forks of pytest, one test file at a time in each.
 
 The workers of pytest-xdist would each import and collect the tests again, for 20 CPU seconds.
+A worker stays with neighbouring files, which share imports, caches and servers.
 """
 
 import atexit
@@ -19,8 +20,8 @@ import pytest
 NICENESS = 5
 """Added for other tests beside those marked ``alone``, whose leases need the CPU at once."""
 
-MAX_BATCH = 100
-"""The tests of a longer file are divided among the workers."""
+MAX_BATCH = 25
+"""The tests of a longer file can be divided among the workers."""
 
 
 @dataclass
@@ -29,7 +30,7 @@ class _Worker:
 
     pid: int
     batches: deque[list[int]]
-    """Where its work comes from, as positions in ``session.items``."""
+    """The work that it has not begun, as positions in ``session.items``."""
     niceness: int
     assigned: deque[int] = field(default_factory=deque)
 
@@ -40,6 +41,7 @@ class ParallelRun:
     def __init__(self, session: pytest.Session) -> None:
         self._session = session
         self._workers: dict[Connection, _Worker] = {}
+        self._shares: list[deque[list[int]]] = []
 
     def run(self, workers: int) -> None:
         self._session.config._tmp_path_factory.getbasetemp()  # All use the one that pytest removes.
@@ -47,10 +49,12 @@ class ParallelRun:
         for batch in _divide(self._session.items):
             is_alone = self._session.items[batch[0]].get_closest_marker("alone")
             (alone if is_alone else shared).append(batch)
+        self._shares = [shared, *(deque() for _ in range(workers - 1))]
         try:
-            self._start(alone, 0)
-            for _ in range(workers):
-                self._start(shared, NICENESS if alone else 0)
+            if alone:
+                self._start(alone, 0)
+            for batches in self._shares:
+                self._start(batches, NICENESS if alone else 0)
             while self._workers:
                 for pipe in wait(self._workers):
                     self._serve(pipe)
@@ -60,8 +64,6 @@ class ParallelRun:
                 os.waitpid(worker.pid, 0)
 
     def _start(self, batches: deque[list[int]], niceness: int) -> None:
-        if not batches:
-            return
         ours, theirs = Pipe()
         if pid := os.fork():
             theirs.close()
@@ -88,8 +90,7 @@ class ParallelRun:
             self._finish(pipe)
             return
         if data is None:
-            is_over = self._session.shouldfail or not worker.batches
-            batch = [] if is_over else worker.batches.popleft()
+            batch = [] if self._session.shouldfail else self._next_batch(worker.batches)
             worker.assigned += batch
             pipe.send(batch)
             return
@@ -97,6 +98,13 @@ class ParallelRun:
         config.hook.pytest_runtest_logreport(report=report)
         if report.when == "teardown":
             worker.assigned.popleft()
+
+    def _next_batch(self, own: deque[list[int]]) -> list[int]:
+        """A worker whose share is done takes the second half of the longest one."""
+        if not own and any(own is share for share in self._shares):
+            longest = max(self._shares, key=len)
+            own.extendleft(longest.pop() for _ in range((len(longest) + 1) // 2))
+        return own.popleft() if own else []
 
     def _finish(self, pipe: Connection) -> None:
         """If a worker has ended during a test, fail that test and give the rest to a new worker."""
