@@ -2,8 +2,6 @@
 
 import asyncio
 import contextlib
-import subprocess
-import sys
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -17,6 +15,7 @@ from alembic.runtime.migration import MigrationContext
 
 from tests.postgres.partitions import daily_partition
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job, node
+from tests.support.migration_race import race_migrations
 from tests.support.one_connection import Within, with_claim_schema
 from tests.support.postgres import PostgresServer, default_version, installed, shared_server
 from tests.support.refused import REFUSED
@@ -149,14 +148,7 @@ def test_a_second_migration_changes_nothing(server: PostgresServer) -> None:
 @pytest.mark.slow
 def test_nodes_that_start_at_once_migrate_once() -> None:
     url = shared_server().create()
-    program = f"from tocsin.store.postgres import migrate; print(migrate({url!r}))"
-    racing = [
-        subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, text=True)
-        for _ in range(6)
-    ]
-    answers = [process.communicate(timeout=60)[0].strip() for process in racing]
-    assert [process.returncode for process in racing] == [0] * 6
-    assert sorted(answers) == ["False"] * 5 + ["True"]
+    assert race_migrations("postgres", url, 6) == [False] * 5 + [True]
     check_schema(url)
 
 

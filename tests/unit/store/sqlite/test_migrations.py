@@ -1,8 +1,6 @@
 """The schema of a SQLite file: its history, its end, and what does not fit."""
 
 import sqlite3
-import subprocess
-import sys
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -12,6 +10,7 @@ from alembic.config import Config
 from alembic.script import ScriptDirectory
 
 from tests.support.build import NO_LIMITS, NOW, at, claim_request, job, new_job, node
+from tests.support.migration_race import race_migrations
 from tests.support.migrations import upgrade_to
 from tests.support.one_connection import Within, with_claim_schema
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
@@ -124,14 +123,7 @@ async def test_a_file_of_an_older_program_requires_a_migration(
 @pytest.mark.slow
 def test_processes_that_start_at_once_migrate_once(tmp_path: Path) -> None:
     path = str(tmp_path / "tocsin.db")
-    program = f"from tocsin.store.sqlite import migrate; print(migrate({path!r}))"
-    racing = [
-        subprocess.Popen([sys.executable, "-c", program], stdout=subprocess.PIPE, text=True)
-        for _ in range(4)
-    ]
-    answers = [process.communicate(timeout=60)[0].strip() for process in racing]
-    assert [process.returncode for process in racing] == [0, 0, 0, 0]
-    assert sorted(answers) == ["False", "False", "False", "True"]
+    assert race_migrations("sqlite", path, 4) == [False, False, False, True]
     check_schema(path)
 
 
