@@ -52,15 +52,19 @@ class _BoundApp:
 
 def shared_api(context: ApiContext):
     """Like `create_api`, but contexts with equal settings get the same routes."""
-    if context.compat or context.sso or context.public_status:  # Their routes keep state.
+    if context.sso or context.public_status:  # Their routes keep state.
         return create_api(context)
     values = {field.name: getattr(context, field.name) for field in fields(context)}
     services = values.pop("services")
     proxies = {name: _OfRequest(name) for name in _COLLABORATORS if values[name] is not None}
+    values |= dict.fromkeys(proxies, True)
+    if compat := context.compat:
+        values["compat"] = replace(compat, dialects=tuple(compat.dialects), find=None)
+        proxies["compat"] = replace(compat, find=_OfRequest("compat", "find"))
     settings = (
         context.authenticator.auth,
         services.passwords.sessions.accepts_passwords,
-        *(values | dict.fromkeys(proxies, True)).values(),
+        *values.values(),
     )
     if settings not in _apps:
         _context.set(context)

@@ -40,8 +40,6 @@ CHILDREN = {
 
 
 class Chains:
-    _document = None
-
     def __init__(self, server):
         self.server, self.api = server, server.api
         self._changes = None
@@ -66,12 +64,6 @@ class Chains:
         await self.api.ask("POST", f"{JOBS}/build/trigger", status=202)
         (self.failed_run,) = await self.api.run(ok=False)
         return self
-
-    async def load_document(self):
-        """Return the OpenAPI document, which each new server would take a second to build."""
-        if Chains._document is None:
-            Chains._document = await self.api.get("/api/openapi.json")
-        return Chains._document
 
     async def has_changed(self):
         """Whether any row may have been written since the last call. Only SQLite counts them."""

@@ -97,7 +97,7 @@ ENDLESS = ("get", f"{API}/events")
 async def extend(chains):
     """Add a definition of each kind, a job of each dialect, and a run that waits for its parent."""
     api = chains.api
-    operations = await Operations(api, await chains.load_document()).open()
+    operations = await Operations(api, await api.get("/api/openapi.json")).open()
     names = {}
     for kind in (SECRET, *DocumentKind, "key"):
         item = f"{API}/{plural(kind).replace('_', '-')}/{{name}}"
@@ -137,7 +137,7 @@ async def list_requests(chains, *, reading, **about):
 async def list_route_requests(chains, *, reading, **about):
     """Like ``list_requests``, with the method and path of the route first."""
     api = chains.api
-    operations = Operations(api, await chains.load_document())
+    operations = Operations(api, await api.get("/api/openapi.json"))
     paths, schemas = operations.document["paths"], operations.document["components"]["schemas"]
     known = {(method, path) for path, item in paths.items() for method in item}
     # The document leaves out the routes of runners, and those that imitate other services.

@@ -36,7 +36,6 @@ _MAX_EXECUTIONS = 100
 def add_routes(router: APIRouter, context: ApiContext) -> None:
     """Add the job, execution and cluster routes."""
     limits, stats, cluster = context.body_limits, context.services.stats, context.services.cluster
-    namespace_limits = context.services.jobs.namespace_limits
     strict = context.compat is not None and context.compat.strict
 
     def scoped(request: Request) -> DialectJobs:
@@ -56,7 +55,8 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
 
     async def get_max_jobs(request: Request) -> int:
         """Return the lower of the server's limit and that of the caller's namespace."""
-        own = (await namespace_limits.get()).max_jobs.get(get_caller_scope(request).namespace)
+        namespace_limits = await context.services.jobs.namespace_limits.get()
+        own = namespace_limits.max_jobs.get(get_caller_scope(request).namespace)
         return stats.limits.max_jobs if own is None else min(own, stats.limits.max_jobs)
 
     async def capacity_response(
