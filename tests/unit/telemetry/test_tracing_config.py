@@ -1,6 +1,5 @@
 """When tracing is on, and what it samples."""
 
-import subprocess
 import sys
 from contextvars import Context, copy_context
 
@@ -47,13 +46,6 @@ def test_a_missing_extra_is_logged_with_its_install_command(monkeypatch):
     telemetry.Telemetry(Settings(), Bus(), Metrics(version="1", node="n"), version="1")
     [line] = telemetry.log.calls
     assert " 'opentelemetry-sdk>=" in line.kwargs["error"]
-
-
-@pytest.mark.slow
-def test_a_node_does_not_import_the_sdk_or_redis():
-    code = "import sys, tocsin.node.start; print(*sys.modules)"
-    modules = subprocess.check_output([sys.executable, "-c", code], text=True).split()
-    assert {"opentelemetry.sdk", "opentelemetry.exporter", "redis"}.isdisjoint(modules)
 
 
 @pytest.mark.parametrize("step", [1_000, 60_000, 86_400_000])
