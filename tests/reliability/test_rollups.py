@@ -165,7 +165,8 @@ async def test_reports_equal_a_recount_of_the_raw_history(store: Store) -> None:
         assert any(day["figures"] is None for day in (await api.get(URL))["days"][-5:])
 
         last = date_of(world.now)
-        await desk.wait(3 * DAY)
+        desk.clock.pass_by(3 * DAY)
+        await desk.wait(HOUR)
         await story.remember()
         await world.maintain()
         assert len(await world.sql("SELECT id FROM executions")) == len(story.held) + len(
