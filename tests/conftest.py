@@ -9,8 +9,11 @@ import pytest
 import structlog
 from hypothesis import HealthCheck, settings
 
+from tests.support.compiled_statements import share_compiled_statements
+from tests.support.forks import fork_server
 from tests.support.process import Tocsin
 from tests.support.scale import is_in_sample
+from tocsin.services.workers.process import WorkerProcess
 
 # Out of the box an example that takes 0.2 s fails, and that is any one of thousands while the
 # machine does something else.
@@ -32,7 +35,16 @@ structlog.dev.ConsoleRenderer.get_active().exception_formatter = structlog.dev.p
 # Failed assertions in these helper modules show their values, as those in test files do.
 pytest.register_assert_rewrite("tests.aged", "tests.api", "tests.cli", "tests.security")
 
+_spawn_worker = WorkerProcess._start
+
+
+def _fork_worker(worker, end):
+    worker._process = fork_server().start_worker(end)
+
+
 Tocsin.forked = True
+WorkerProcess._start = _fork_worker
+share_compiled_statements()
 
 ON_EACH_STORE = ("tests/conformance/", "tests/api/", "tests/reliability/")
 
@@ -62,8 +74,9 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.fixture
 def cold_start(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Nodes start as programs of their own, for tests of the start or of what `ps` shows."""
+    """Nodes and workers start as programs of their own, to test the start or what `ps` shows."""
     monkeypatch.setattr(Tocsin, "forked", False)
+    monkeypatch.setattr(WorkerProcess, "_start", _spawn_worker)
 
 
 @pytest.fixture(autouse=True, scope="module")

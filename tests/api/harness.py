@@ -73,7 +73,7 @@ class Clock:
         return self.now
 
 
-@dataclass
+@dataclass(repr=False)  # asyncio formats the result of each fixture, and discards the text.
 class Api:
     """A running API and what is around it."""
 

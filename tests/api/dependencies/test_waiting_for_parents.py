@@ -1,7 +1,6 @@
 """A run waits for the right period of each parent, runs once, or is skipped with the reason."""
 
 import pytest
-from sqlalchemy import event
 
 from tests.api.dependencies.driver import instant, short, site
 from tests.api.harness import EXECUTIONS, JOBS
@@ -328,8 +327,8 @@ async def test_results_and_reports_do_not_touch_the_tables_unless_a_job_has_pare
     await site.monitor("feed", schedule={"every": "1d"})
     await site.go("12T01:00")
     statements = []
-    conn = await site.api.store._db.write(lambda conn: conn)
-    event.listen(conn, "before_cursor_execute", lambda *args: statements.append(args[2]))
+    driver = await site.api.store._db.read(lambda conn: conn.connection.driver_connection)
+    driver.set_trace_callback(statements.append)
     await site.end("load")
     await site.api.client.post("/api/v1/monitors/feed/reports", json={"status": "succeeded"})
     first, second = (one for one in statements if "parent" in one)

@@ -114,7 +114,7 @@ async def test_a_large_value_is_refused_by_name(api):
     assert [refusal.reason for refusal in await api.store.list_refusals()] == ["invalid"]
 
 
-async def test_a_delivery_is_not_lost_for_lack_of_a_worker(monkeypatch):
+async def test_a_delivery_is_not_lost_for_lack_of_a_worker(cold_start, monkeypatch):
     monkeypatch.setattr("tocsin.services.workers.process._find_python", lambda: "/missing/python")
     async with serving(InMemory(), workers=WorkerPool(AMPLE)) as api:
         await api.create(name="job", schedule=None, params=PARAMS)

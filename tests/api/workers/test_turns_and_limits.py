@@ -54,7 +54,7 @@ def namespace(name):
 
 
 @pytest.fixture
-def no_python(monkeypatch):
+def no_python(cold_start, monkeypatch):
     monkeypatch.setattr("tocsin.services.workers.process._find_python", lambda: "/missing/python")
 
 
