@@ -25,6 +25,7 @@ def proxy(receiver: Receiver) -> Iterator[Squid]:
 
 
 @pytest.mark.parametrize("processes", sampled([1, 2], 1))
+@pytest.mark.usefixtures("cold_start")
 def test_calls_leave_through_the_proxy_and_wait_for_it_where_it_is_down(
     processes: int, node: NodeFactory, receiver: Receiver, proxy: Squid
 ) -> None:

@@ -102,6 +102,7 @@ def test_an_unwritable_log_file_is_named_in_the_error(node: NodeFactory, tmp_pat
     assert str(path) in ended.output, ended.output
 
 
+@pytest.mark.usefixtures("cold_start")
 def test_sigterm_stops_a_node_that_waits_for_its_database(node: NodeFactory) -> None:
     """By a handler of its own: the first process of a container does not die of a signal."""
     nowhere = f"postgresql://nobody@127.0.0.1:{REFUSED}/nothing"

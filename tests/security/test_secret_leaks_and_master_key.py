@@ -231,6 +231,7 @@ def test_secrets_do_not_leak_on_postgresql_with_redis(
 
 @pytest.mark.slow
 @pytest.mark.needs("linux")
+@pytest.mark.usefixtures("cold_start")
 def test_the_process_list_shows_no_key(node: NodeFactory) -> None:
     tocsin = node(env={**ENV, "TOCSIN_PROCESSES": "2"}).start()
     hunt("ps", Path(f"/proc/{tocsin.pid}/cmdline").read_bytes(), MASTER)
