@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+from tests.support.process import WAIT_TIMEOUT
+
 _PROGRAM = """
 import multiprocessing, sys
 import alembic.command
@@ -22,5 +24,5 @@ for _ in range({count}):
 def race_migrations(store: str, database: str, count: int) -> list[bool]:
     """Return for each process that has succeeded whether it changed the schema."""
     command = [sys.executable, "-c", _PROGRAM.format(store=store, count=count), database]
-    output = subprocess.check_output(command, text=True, timeout=90)
+    output = subprocess.check_output(command, text=True, timeout=WAIT_TIMEOUT)
     return sorted(word == "True" for word in output.split())

@@ -232,7 +232,7 @@ class VirtualLoop(asyncio.BaseEventLoop):
 
     def idle_for(self) -> float:
         """Seconds in which no other callback will run; 0 if there is none at all."""
-        scheduled, ready = self._scheduled, self._ready  # type: ignore[attr-defined]
+        scheduled, ready = self._scheduled, self._ready
         return scheduled[0]._when - self._time if scheduled and not ready else 0.0
 
     def add_ready(self, handles: list[asyncio.Handle]) -> None:
