@@ -48,7 +48,7 @@ def _list_needs(history, definition, run, until):
 def _find_needed_runs(parent, run, until):
     """Return a parent's runs for a run's period; ``None`` if its schedule is new."""
     schedule = parent.definition.during(run.period, until + ROUNDING)[0]["schedule"]
-    if "on_demand" in schedule or "calendar" in schedule:
+    if "on_demand" in schedule:
         return None
     periods = fire_times(schedule, run.period - HOUR, run.period + INSTANT)
     known = periods and parent.definition.at(periods[-1] - INSTANT)
