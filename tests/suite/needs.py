@@ -460,6 +460,11 @@ def install(names: Iterable[str]) -> None:
 
 
 def _install_in_order(wanted: list[Need]) -> None:
+    extend_path()
+    # One call of apt is much faster than several. If it fails, each program tries by itself.
+    plain = [need for need in wanted if type(need) is Program and not need.is_present()]
+    if len(packages := [need.apt for need in plain if need.apt]) > 1:
+        _apt_install(" ".join(packages))
     for need in wanted:
         extend_path()
         if not need.is_complete():
