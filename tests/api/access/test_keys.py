@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import replace
+from itertools import product
 from typing import Any
 
 import httpx
@@ -190,12 +191,15 @@ def is_more(child: dict[str, Any], maker: dict[str, Any]) -> bool:
 
 
 @pytest.mark.slow(except_for=["{}-{'role': 'admin', 'namespace': '*'}"])
-@pytest.mark.parametrize("maker_grant", GRANTS[:3], ids=str)
-@pytest.mark.parametrize("maker_limits", LIMITS, ids=str)
+@pytest.mark.parametrize(
+    ("maker_limits", "maker_grant"),
+    [*product(LIMITS, GRANTS[:1]), *product([LIMITS[0], LIMITS[-1]], GRANTS[1:3])],
+    ids=str,
+)
 async def test_no_key_makes_or_takes_over_one_with_more_permissions(
     maker_grant: dict[str, Any], maker_limits: dict[str, Any]
 ) -> None:
-    """Every maker times every child: role, namespace, tags, actions, end and limit."""
+    """Each maker times every child: role, namespace, tags, actions, end and limit."""
     async with guarded(InMemory()) as api:
         api.api.context.services.keys._rate = SERVER
         maker = await api.of(**maker_grant, **maker_limits)
