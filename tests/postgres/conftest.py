@@ -1,6 +1,6 @@
 """Databases of a real server, and nodes on them."""
 
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterator
 
 import pytest
 
@@ -11,9 +11,11 @@ Sql = Callable[[str], list[tuple[object, ...]]]
 
 
 @pytest.fixture
-def url() -> str:
+def url() -> Iterator[str]:
     """A database with empty tables."""
-    return new_database()
+    created = new_database()
+    yield created
+    shared_server().drop(created)  # Or autovacuum would visit it every minute.
 
 
 @pytest.fixture

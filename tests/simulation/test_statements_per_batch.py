@@ -1,12 +1,11 @@
 """Runs that are due together share their statements, whatever features their jobs use."""
 
 import asyncio
-from collections import Counter
 
 import pytest
-from sqlalchemy import Engine, event
 
 from tests.simulation.periods.site import story
+from tests.support.statement_counts import count_statements
 
 RUNS = 40
 
@@ -26,15 +25,7 @@ async def test_no_statement_is_repeated_for_each_run(site, feature):
         await site.add_job(f"parent-{number}", "0 1 * * *")
         await site.add_job(f"job-{number}", "0 1 * * *", **FEATURES[feature](number))
     await site.go("01-12T00:59:58")
-    statements = Counter()
-
-    def count(_conn, _cursor, statement, parameters, _context, executemany):
-        statements[statement] += len(parameters) if executemany else 1
-
-    event.listen(Engine, "before_cursor_execute", count)
-    try:
+    with count_statements(per_row=True) as statements:
         await asyncio.sleep(5)
-    finally:
-        event.remove(Engine, "before_cursor_execute", count)
     assert len(site.received) == 2 * RUNS
     assert not [statement for statement, times in statements.items() if times > RUNS / 4]

@@ -7,7 +7,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
 
-SCAN_INTERVAL = 0.1
+SCAN_INTERVAL = 0.5
 """Seconds between two scans of /proc. A scan costs more than the smallest tests."""
 
 

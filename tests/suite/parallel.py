@@ -20,7 +20,7 @@ import pytest
 NICENESS = 5
 """Added for other tests beside those marked ``alone``, whose leases need the CPU at once."""
 
-MAX_BATCH = 25
+MAX_BATCH = 10
 """The tests of a longer file can be divided among the workers."""
 
 

@@ -56,7 +56,8 @@ def test_an_exceeded_budget_is_reported_and_is_no_failure(monkeypatch):
 
 
 @pytest.mark.needs("linux")
-def test_a_lap_includes_a_grandchild_that_still_runs():
+def test_a_lap_includes_a_grandchild_that_still_runs(monkeypatch):
+    monkeypatch.setattr(cpu, "SCAN_INTERVAL", 0)
     meter = cpu.CpuMeter()
     command = ["sh", "-c", '"$@"; true', "sh", sys.executable, "-uc", BURN + "print(); input()"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:

@@ -4,7 +4,6 @@ It reads the statements, so it needs no race. It checks a table's first lock, no
 """
 
 import re
-import traceback
 from functools import cache
 from inspect import currentframe
 
@@ -58,12 +57,15 @@ class _Cursor(psycopg.Cursor):
     def _note(self, query, params):
         for table, waits in _parse_locks(query):
             name = params.get("of") if table == "facts" and params else table
-            if name in LOCK_ORDER and name not in self.connection.locks:
-                callers = (
-                    frame.f_code.co_name for frame, _ in traceback.walk_stack(currentframe())
-                )
-                if EXCEPTIONS.isdisjoint(callers):
-                    self.connection.locks[name] = waits
+            if name in LOCK_ORDER and name not in self.connection.locks and not _is_exempt():
+                self.connection.locks[name] = waits
+
+
+def _is_exempt():
+    frame = currentframe()
+    while frame and frame.f_code.co_name not in EXCEPTIONS:
+        frame = frame.f_back
+    return frame is not None
 
 
 class LockCheckedDatabase(PostgresDatabase):

@@ -31,13 +31,20 @@ async def finish_operations(store, now):
     assert await store.list_operations() == []
 
 
+def _list_used(conn):
+    """Return the tables that have rows."""
+    checks = ", ".join(f"EXISTS (SELECT 1 FROM {name})" for name, _ in TABLES)
+    found = conn.exec_driver_sql(f"SELECT {checks}").one()
+    return [table for (_, table), has_rows in zip(TABLES, found, strict=True) if has_rows]
+
+
 @asynccontextmanager
 async def record_commits(store):
     """Yield a list that gets all rows after each transaction that changes any."""
     commits, write = [], store._db.write
 
     def read(conn):
-        return {table: conn.execute(select(table)).mappings().all() for _, table in TABLES}
+        return {table: conn.execute(select(table)).mappings().all() for table in _list_used(conn)}
 
     async def write_and_record(*arguments):
         result = await write(*arguments)
@@ -55,10 +62,10 @@ async def restore(store, commit):
     """Give a store what it would find after a crash right after a commit."""
 
     def replace_rows(conn):
-        for table, rows in commit.items():
+        for table in _list_used(conn):
             conn.exec_driver_sql(f"DELETE FROM {table.name}")
-            if rows:
-                conn.execute(insert(table), rows)
+        for table, rows in commit.items():
+            conn.execute(insert(table), rows)
 
     unchecked = PostgresDatabase if isinstance(store._db, PostgresDatabase) else type(store._db)
     await unchecked.write(store._db, replace_rows)  # In any order of locks.

@@ -37,7 +37,7 @@ WAIT_TIMEOUT = 90.0
 """Seconds that a condition may take on a machine that is busy with other things."""
 
 POLL = 0.02
-SLOWEST_POLL = 0.1
+SLOWEST_POLL = 0.2
 
 KEY = "tcs_testtest_" + "0" * 43
 """The first admin's key of every node that is started here."""
@@ -78,7 +78,7 @@ def _default_poll(waited: float) -> float:
     """Tests check less often during a long wait, to save CPU. Benchmarks time their waits."""
     if "PYTEST_CURRENT_TEST" not in os.environ:
         return POLL
-    return min(max(POLL, waited / 20), SLOWEST_POLL)
+    return min(max(POLL, waited / 4), SLOWEST_POLL)
 
 
 def now_ms() -> int:

@@ -20,6 +20,8 @@ PRELOADED = (
 READ_PATHS = (
     *("audit", "channels", "cluster", "executions", "incidents", "jobs", "jobs/daily"),
     *("jobs/daily/executions", "monitors", "monitors/backup", "monitors/backup/reports", "stats"),
+    *(f"jobs/daily/{part}" for part in ("backfills", "dependencies", "periods:grid", "stats")),
+    *("alerting", "calendars", "pools", "runners", "silences", "sources", "timeline", "undone"),
 )
 
 

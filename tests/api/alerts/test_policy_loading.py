@@ -3,9 +3,9 @@
 from dataclasses import replace
 
 import pytest
-from sqlalchemy import Engine, event
 
 from tests.api.resources.plans import API, WEBHOOK
+from tests.support.statement_counts import count_statements
 from tocsin.store.port.documents import DocumentKind
 from tocsin.store.sql.alerts import policies
 
@@ -55,18 +55,9 @@ async def test_a_calendars_silences_are_written_with_one_statement(api):
     silence = {"recurring": {"cron": "0 3 * * *", "calendar": "office"}, "duration": "1h"}
     for name in "abc":
         await api.ask("PUT", f"{API}/silences/{name}", status=201, json=silence)
-    updates = []
-
-    def count(_conn, _cursor, statement, *_):
-        if statement.startswith("UPDATE documents SET data"):
-            updates.append(statement)
-
-    event.listen(Engine, "before_cursor_execute", count)
-    try:
+    with count_statements() as counts:
         await api.ask("PUT", f"{API}/calendars/office", json={"closed": ["2031-01-02"]})
-    finally:
-        event.remove(Engine, "before_cursor_execute", count)
-    assert len(updates) == 1
+    assert sum(counts[sql] for sql in counts if sql.startswith("UPDATE documents SET data")) == 1
 
 
 @pytest.mark.parametrize("store", ["sqlite", "postgres"], indirect=True)
