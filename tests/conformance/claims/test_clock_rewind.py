@@ -1,6 +1,7 @@
 """Undoing plans that were made while the clock was ahead."""
 
 from dataclasses import replace
+from functools import partial
 
 import pytest
 
@@ -37,6 +38,7 @@ from tests.support.drive import (
     trigger,
     view,
 )
+from tocsin.domain.claims.clock_rewind import plan_rewind
 from tocsin.domain.executions.model import ErrorKind, Execution, Reason, State
 from tocsin.domain.jobs.model import JobStatus, Misfire, MisfirePolicy, Overlap
 from tocsin.domain.schedule import Every
@@ -88,6 +90,22 @@ async def test_timers_go_back_to_the_first_fire_time_to_come(store: Store, limit
     assert left["hourly", NOW].skipped_until is None
     assert left["hourly", NOW].skipped_count is None
     assert await rewind_all(store, now, limit=limit) == []
+
+
+async def test_a_time_that_passes_during_the_rewind_is_not_both_skipped_and_run(
+    store: Store,
+) -> None:
+    await join(store)
+    await add(store, job("minutely"))
+    await claim_all(store, AHEAD)
+    now, after = NOW + 2 * MINUTE - 1, None
+    while after := (
+        await store.rewind(now=now, decide=partial(plan_rewind, now=now), after=after)
+    ).next:
+        now += SECOND
+    (run,) = await claim_all(store, now)
+    (skipped,) = [row for row in await executions(store) if row.state is State.SKIPPED]
+    assert (skipped.skipped_until, run.execution.fire_time) == (NOW + MINUTE, NOW + 2 * MINUTE)
 
 
 async def test_a_fire_called_too_early_is_not_called_again(store: Store) -> None:

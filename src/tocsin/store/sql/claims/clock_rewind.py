@@ -73,19 +73,21 @@ def _future_row_queries(
 ) -> tuple[tuple[FromClause, str | None, list[Any]], ...]:
     """Return a (table, index, conditions) query for each kind of row dated after ``now``."""
     row = executions.c
+    current_ranges = (
+        executions,
+        "executions_notable",
+        [
+            text(UNSUCCESSFUL),
+            row.state == State.SKIPPED.value,
+            row.id >= min_id_at_time(now - RANGES_SINCE),
+            row.id < min_id_at_time(now + 1),
+            row.skipped_until > now,
+        ],
+    )
     return (
+        current_ranges,  # First, so that a job's skipped range ends where its timer resumes.
         (executions, None, [row.id >= min_id_at_time(now + 1)]),
-        (
-            executions,
-            "executions_notable",
-            [
-                text(UNSUCCESSFUL),
-                row.state == State.SKIPPED.value,
-                row.id >= min_id_at_time(now - RANGES_SINCE),
-                row.id < min_id_at_time(now + 1),
-                row.skipped_until > now,
-            ],
-        ),
+        current_ranges,  # Those that have begun meanwhile.
         (
             executions,
             "executions_waiting",
