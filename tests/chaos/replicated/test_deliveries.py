@@ -25,6 +25,9 @@ def test_each_delivery_runs_once_or_is_reported(tmp_path, others):
         entry = cluster.followers()[0]
         if entry.env.pop("PYTHONPATH", None):
             assert entry.terminate() == 0
+            cluster.start().wait_healthy()  # It takes the lead, to migrate.
+            assert entry.terminate() == 0
+            assert cluster.leader() is not entry
             cluster.start().wait_healthy()
         entry.post("/jobs", {"name": "deploy", "target": {"log": "x"}})
         path = urlsplit(entry.post("/jobs/deploy/hook")["url"]).path

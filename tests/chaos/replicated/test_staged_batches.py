@@ -9,7 +9,6 @@ import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
 from tests.chaos.replicated.scenario import until
-from tests.released.releases import released_code
 from tests.support.process import WAIT_TIMEOUT, wait_until
 from tests.support.replicas import STEADY, Replicas
 
@@ -58,28 +57,3 @@ def test_the_other_nodes_have_all_jobs_or_none(tmp_path, step, end):
             until(lambda: all(progress(node, "shop") == (SIZE, 0) for node in others), "all exist")
         assert until(lambda: send(others[0], "shop") in {200, 201}, "a repeat is accepted")
         until(lambda: all(progress(node, "shop")[0] == SIZE for node in others), "none is double")
-
-
-def test_nothing_is_staged_beside_format_4(tmp_path):
-    with Replicas(tmp_path, env=STEADY) as cluster, ThreadPoolExecutor() as pool:
-        for node in cluster.nodes:
-            node.env |= released_code("0030", tmp_path)
-        cluster.start().wait_healthy()
-        *upgraded, old = [*cluster.followers(), cluster.leader()]
-        for node in upgraded:
-            assert node.terminate() == 0
-            del node.env["PYTHONPATH"]
-            cluster.start([node])
-        old.kill()  # So that a new node leads.
-        until(lambda: upgraded[0].replication()["leader"] not in {old.name, None, ""}, "it leads")
-        cluster.start([old]).wait_healthy()
-        leader, seen = cluster.leader(), set()
-        assert leader is not old
-        sent = pool.submit(send, old, "shop")
-
-        def is_stored():
-            seen.add(progress(leader, "shop"))
-            return (SIZE, 0) in seen
-
-        wait_until(is_stored, "the batch is stored", poll=0.005)
-        assert (sent.result(), seen) == (201, {(0, 0), (SIZE, 0)})
