@@ -100,7 +100,8 @@ def _left_out_as(config: pytest.Config, item: pytest.Item) -> str | None:
         for marker in item.iter_markers()
         if case not in marker.kwargs.get("except_for", ())
     }
-    if "exhaustive" in markers and not config.getoption("exhaustive"):
+    is_redundant = "common_sql" in markers and "postgres" in _string_parameters(item)
+    if (is_redundant or "exhaustive" in markers) and not config.getoption("exhaustive"):
         return "exhaustive"
     tier = tiers.tier_of(
         tiers.folder_of(item.nodeid),

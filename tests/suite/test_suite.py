@@ -29,7 +29,7 @@ def suite(tmp_path):
         (tmp_path / "test_it.py").write_text(HEAD + source)
         (tmp_path / "pytest.ini").write_text(
             "[pytest]\naddopts = -p tests.suite.plugin -p no:cacheprovider\n"
-            "markers =\n needs\n alone\n exhaustive\n slow\n"
+            "markers =\n needs\n alone\n exhaustive\n slow\n common_sql\n"
         )
         clean = {
             "CI": "",
@@ -164,16 +164,21 @@ def test_the_summary_lists_what_did_not_run_with_its_command(suite):
 def test_each_test_runs_in_exactly_one_tier(suite, tmp_path):
     source = NEEDY + (
         "class TestClass:\n @pytest.mark.slow(except_for=['1'])\n"
-        " @pytest.mark.parametrize('seed', [1, 2])\n def test_seed(self, seed): pass"
+        " @pytest.mark.parametrize('seed', [1, 2])\n def test_seed(self, seed): pass\n"
+        "@pytest.mark.common_sql\n@pytest.mark.parametrize('store', ['sqlite', 'postgres'])\n"
+        "def test_on(store): pass"
     )
     ran = {}
-    for tier, other in (("fast", "4  make test-slow\n"), ("slow", "2  make test\n")):
+    for tier, other in (("fast", "4  make test-slow\n"), ("slow", "3  make test\n")):
         code, summary = suite(source, f"--tier={tier}")
         assert code == 0
         assert other in summary
         durations = (tmp_path / f".tools/durations-{tier}.txt").read_text()
         ran[tier] = set(re.findall(r"::test_(.+)", durations))
-    assert ran == {"fast": {"plain", "seed[1]"}, "slow": {"alone", "program", "feature", "seed[2]"}}
+    assert ran == {
+        "fast": {"plain", "seed[1]", "on[sqlite]"},
+        "slow": {"alone", "program", "feature", "seed[2]"},
+    }
 
 
 def test_a_missing_program_is_a_failure_in_ci(suite):

@@ -40,6 +40,7 @@ def fired(site):
     return pay
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize(
     "edits",
     [
@@ -82,6 +83,7 @@ async def test_saving_the_same_definition_again_keeps_the_pins_and_the_version(s
         assert "pins" not in str(saved)
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("before", "now", "edit", "expected"),
     [

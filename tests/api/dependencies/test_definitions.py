@@ -30,6 +30,7 @@ def actions(steps):
     return {name: step["action"] for name, step in steps.items() if step["action"] != "keep"}
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("fields", "field", "words"),
     [
@@ -94,6 +95,7 @@ async def test_a_batch_may_have_any_order(site, jobs, method):
     assert (await site.api.get(f"{JOBS}/mail"))["next_fire_at"] == "2027-01-12T01:00:00Z"
 
 
+@pytest.mark.common_sql
 async def test_a_file_is_applied_edited_exported_and_pruned_in_any_order(site):
     jobs = [MAIL, REPORT, LOAD]
     created = dict.fromkeys(("feed", "mail", "report", "load"), "create")

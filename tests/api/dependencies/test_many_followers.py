@@ -82,6 +82,7 @@ async def test_children_that_change_before_a_success_reaches_them(site):
     assert await site.outcomes(paused) == [("skipped", "paused")]
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("change", ["rename parent", "pause parent", "rename child"])
 async def test_a_change_between_pages_costs_no_child_its_run(site, change):
     api = site.api
@@ -125,6 +126,7 @@ async def test_children_that_have_yet_to_lose_their_parents_schedule_start_too(s
     assert await start_all(site) == names
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("body", [{}, {"fire_time": PAST}])
 async def test_a_period_whose_run_is_not_created_yet_is_in_progress(site, body):
     api = site.api

@@ -43,6 +43,7 @@ async def count_before_the_other(site, condition):
     return await count_runs(site, "default", condition)
 
 
+@pytest.mark.common_sql(except_for=["postgres-0 1 * * *-True"])
 @pytest.mark.parametrize("together", [False, True])
 @pytest.mark.parametrize("cron", ["0 1 * * *", None])
 async def test_children_start_in_turn(site, cron, together):

@@ -32,6 +32,7 @@ async def test_a_standby_runs_for_each_missed_time_and_for_no_other(nightly):
     assert outcomes[0] == outcomes[3] == NOT_NEEDED
 
 
+@pytest.mark.common_sql(except_for=["postgres-12T01:58-failed"])
 @pytest.mark.parametrize("status", ["started", "succeeded", "failed"])
 @pytest.mark.parametrize("time", ["12T01:58", "12T02:05"])
 async def test_any_report_of_the_original_prevents_the_standby_without_an_alert(
@@ -69,6 +70,7 @@ async def test_with_a_paused_monitor_the_run_is_reported_as_missed(nightly):
     assert await site.go("13T02:10") == ["backup"]
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("status", ["started", "succeeded"])
 @pytest.mark.parametrize("resumed", [False, True])
 async def test_a_report_that_a_paused_monitor_ignores_still_shows_that_the_original_ran(
@@ -85,6 +87,7 @@ async def test_a_report_that_a_paused_monitor_ignores_still_shows_that_the_origi
     assert await site.outcomes("backup") == [NOT_NEEDED]
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("original_ran", [False, True])
 @pytest.mark.parametrize(("wait", "until"), [(None, "12T03:10"), ("1h", "12T04:00")])
 async def test_after_an_outage_a_standby_waits_for_delayed_reports_as_long_as_the_monitor(
@@ -113,6 +116,7 @@ async def test_after_a_long_outage_the_misfire_policy_decides_which_times_are_ma
     assert sorted(site.started) == [(name, instant(f"{day}T02:00")) for name, day in days]
 
 
+@pytest.mark.common_sql
 async def test_an_interval_counts_from_the_last_report(site):
     await site.monitor("nightly", schedule={"every": "1h"}, grace="5m")
     await site.job("backup", after=STANDBY)

@@ -20,6 +20,7 @@ async def retry(site, name):
     return await site.go()
 
 
+@pytest.mark.common_sql
 async def test_a_report_starts_as_soon_as_both_loads_have_succeeded(site):
     """New York changes its clocks on 14 March, two weeks before Berlin."""
     site.api.clock.now = instant("2027-03-11T12:00+01:00")
@@ -70,6 +71,7 @@ async def test_yesterdays_success_and_a_manual_run_do_not_count_but_a_retry_does
     assert await site.end("load") == [], "a finished run is not repeated"
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("fate", ["fails", "hangs", "is paused", "is skipped", "is cancelled"])
 async def test_a_child_is_skipped_after_its_wait_and_names_the_parent(site, fate):
     await site.job("load", "0 1 * * *", **ONCE)
@@ -109,6 +111,7 @@ async def test_a_failure_in_a_diamond_is_one_incident_until_all_have_recovered(s
     assert await site.outcomes("d") == [SKIPPED, SUCCEEDED]
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize(
     "waits", [{"b": "1h", "c": "2h", "d": "3h"}, {"b": "3h", "c": "2h", "d": "1h"}]
 )
@@ -365,6 +368,7 @@ async def test_a_child_follows_the_calendar_of_its_parent(site):
     assert (await site.patch("follower", wait="1h"))["next_fire_at"] == "2027-01-15T01:00:00Z"
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("linked", ["before", "after"])
 @pytest.mark.parametrize("own", [{"params": {"customer": "42"}}, {"body": {"customer": 42}}])
 async def test_a_run_with_its_own_parameters_or_body_does_not_stand_for_the_period(

@@ -202,6 +202,7 @@ async def make_trouble(receiver, rng, *, reruns):
             await api.client.post(f"{JOB}/backfills", json={"from": start, "all": True})
 
 
+@pytest.mark.common_sql(except_for=["postgres-2", "postgres-0"])
 @pytest.mark.slow(except_for=["sqlite-0"])
 @pytest.mark.parametrize(
     "seed", [0, 1, 2, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(3, 16))]
@@ -262,6 +263,7 @@ async def find_newest_covered(api, *, reruns):
     return await api.store.read_periods(read, now=now)
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite-0"])
 @pytest.mark.parametrize(
     "seed", [0, 1, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(2, 16))]
@@ -379,6 +381,7 @@ async def check_payments(api, steps):
     await payments.follow_advice()
 
 
+@pytest.mark.common_sql(except_for=["postgres-pause,hour:lose,switch"])
 @pytest.mark.parametrize(
     "steps",
     [

@@ -56,6 +56,7 @@ async def incident_subjects(api):
     return [subject for incident in found["items"] for subject in incident["subjects"]]
 
 
+@pytest.mark.common_sql
 async def test_deliveries_of_one_millisecond_all_run_in_order(api, url):
     await send_many(api, url, 30)
     assert await drain(api) == numbers(30)
@@ -104,6 +105,7 @@ async def test_deliveries_that_a_pause_cancelled_are_retried_in_bulk(api, url, m
     assert await drain(api) == numbers(15)
 
 
+@pytest.mark.common_sql
 async def test_a_slow_child_runs_once_for_each_delivery(api, url):
     await api.create(name="child", schedule=None, after=["job"], overlap="queue")
     await send_many(api, url, 30)

@@ -53,6 +53,7 @@ async def test_fire_date_is_the_local_date_of_the_period(api):
     assert (await sent(api))[0] == expected
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("cron", "text", "expected"),
     [

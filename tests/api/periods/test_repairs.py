@@ -41,6 +41,7 @@ async def count_backfills(site):
     return [len((await site.api.get(f"{JOBS}/{name}/backfills"))["items"]) for name in names]
 
 
+@pytest.mark.common_sql
 async def test_a_repair_runs_what_its_preview_lists_and_leaves_nothing_open(chain):
     preview = await post(chain, PREVIEW)
     assert (steps(preview), preview["total"], preview["remaining"]) == (ALL_STEPS, 5, [])
@@ -91,6 +92,7 @@ async def test_a_replayed_repair_still_lists_what_needs_a_decision(chain):
     assert replayed["remaining_total"] == first["remaining_total"] > 0
 
 
+@pytest.mark.common_sql
 async def test_a_running_backfill_of_one_job_refuses_the_whole_repair(chain):
     await post(chain, f"{JOBS}/mail/backfills", 202, json={"from": "2027-01-10"})
     refusal = await post(chain, REPAIRS, 409)

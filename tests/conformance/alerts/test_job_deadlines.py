@@ -34,6 +34,7 @@ async def node(desk):
     await drive.join(desk.store)
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("result", [None, build.fail], ids=["hangs", "retries"])
 async def test_a_job_whose_runs_are_all_replaced_is_down(desk, result):
     await desk.job("sync", schedule=every(MINUTE), overlap=Overlap.REPLACE, retry=SLOW_RETRIES)
@@ -61,6 +62,7 @@ async def test_replaced_runs_count_towards_the_threshold_and_a_success_resets_it
     assert desk.news() == ["ops opened sync"]
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("overlap", list(Overlap))
 async def test_a_job_whose_first_run_never_ends_is_down(desk, overlap):
     await desk.job("sync", schedule=every(MINUTE), overlap=overlap)
@@ -68,6 +70,7 @@ async def test_a_job_whose_first_run_never_ends_is_down(desk, overlap):
     assert desk.news() == ["ops opened sync"]
 
 
+@pytest.mark.common_sql
 async def test_a_run_that_outlasts_its_timeout_has_the_longest_run_of_its_rule(desk):
     await desk.rule(longest=25 * MINUTE)
     await desk.job("sync", schedule=every(MINUTE), overlap=Overlap.SKIP)
@@ -94,6 +97,7 @@ async def test_skips_behind_a_slow_success_raise_no_alert(desk):
     assert await sql(desk.store, "SELECT * FROM job_deadlines") == []
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize("given_back", [False, True], ids=["timer", "pending"])
 @pytest.mark.parametrize(("grace", "limit"), [(None, 5 * MINUTE), (HOUR, HOUR)])
 async def test_a_run_that_no_node_starts_is_missed(desk, given_back, grace, limit):

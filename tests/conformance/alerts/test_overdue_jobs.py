@@ -12,6 +12,7 @@ from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
 SWEEP = 30 * SECOND
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite"])
 async def test_a_run_that_waits_for_a_late_retry_is_reported_although_later_runs_succeed(lab):
     await lab.job("often", "1m")
@@ -26,6 +27,7 @@ async def test_a_run_that_waits_for_a_late_retry_is_reported_although_later_runs
     assert await lab.down() == {}
 
 
+@pytest.mark.common_sql
 async def test_overdue_retries_reach_a_threshold_but_pause_no_job(lab):
     await lab.put("rules/tolerant", failures=3, pause_after=2)
     await lab.job("often", "1m")
@@ -36,6 +38,7 @@ async def test_overdue_retries_reach_a_threshold_but_pause_no_job(lab):
     assert (await lab.api.get("/api/v1/jobs/often"))["status"] == "active"
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("path", "fields"),
     [
@@ -56,6 +59,7 @@ async def test_skips_behind_a_stuck_pool_are_missed_where_warnings_are_hidden(la
     assert "had not finished; waiting for the pool db" in message
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite-False"])
 @pytest.mark.parametrize("once", [False, True])
 async def test_an_acknowledged_warning_about_a_pool_does_not_hide_the_deadline(lab, once):
@@ -173,6 +177,7 @@ async def drain(lab, rounds):
     await lab.end(claim)
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow
 async def test_skips_behind_slow_successes_alert_only_above_the_share_of_a_rule(lab):
     target = {"url": "https://example.com/drain", "timeout": "10m"}
@@ -199,6 +204,7 @@ async def test_the_share_of_skipped_runs_is_optional_and_validated(lab):
         assert field == "skipped_percent"
 
 
+@pytest.mark.common_sql
 @pytest.mark.parametrize(
     ("overlap", "cron", "troubles"),
     [

@@ -16,6 +16,7 @@ async def retry(lab, claim, status=200):
     assert await lab.run(1, status, step=0)
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite"])
 async def test_an_older_run_does_not_recover_a_newer_failure(lab):
     await lab.job("sync", retry=ONE_ATTEMPT, target=SLOW)
@@ -38,6 +39,7 @@ async def test_results_that_are_stored_together_follow_the_same_rule(lab, failed
     assert await lab.troubles() == down
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite-misfire"])
 @pytest.mark.parametrize("loss", ["misfire", "cancelled"])
 async def test_a_retry_of_an_earlier_period_does_not_recover_a_missed_one(lab, loss):
@@ -66,6 +68,7 @@ async def test_a_recovery_follows_when_the_overdue_run_is_cancelled(lab):
     assert await lab.down() == {}
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite-rule0"])
 @pytest.mark.parametrize("rule", [{}, {"failures": 5}, {"on": ["late"]}])
 async def test_a_job_that_a_rule_has_paused_is_announced_and_down_until_it_is_resumed(lab, rule):
@@ -139,6 +142,7 @@ async def test_a_pause_by_rule_is_announced_in_an_acknowledged_shared_incident(l
     assert line.startswith("b: paused by the rule breaker")
 
 
+@pytest.mark.common_sql
 @pytest.mark.slow(except_for=["sqlite-rule0"])
 @pytest.mark.parametrize("rule", [{}, {"pause_after": 1}])
 async def test_a_pause_by_a_user_ends_the_paging_also_after_that_of_a_rule(lab, rule):
