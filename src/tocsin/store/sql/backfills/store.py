@@ -70,7 +70,7 @@ _NEXT_DUE = select(timers.c.due_at).where(timers.c.job_id == bindparam("of"))
 
 _BY_ID = select(backfills.c.data).where(backfills.c.id == bindparam("key"))
 _TRY_LOCK = _BY_ID.where(text(RUNNING)).with_for_update(skip_locked=True)
-_NEWEST_FIRST = select(backfills.c.data).order_by(backfills.c.id.desc())
+_NEWEST_FIRST = select(backfills.c.data).order_by(backfills.c.job_id.desc(), backfills.c.id.desc())
 _OPEN = OPEN_BACKFILLS.order_by(backfills.c.id.desc())
 _OPEN_OF_JOB = _OPEN.where(backfills.c.job_id == bindparam("of"))
 _CHECKS = (
@@ -139,7 +139,8 @@ class SqlBackfills(StoreBase, BackfillStore):
     @override
     @read_transaction
     def list_backfills(self, conn: Connection, job_id: str, limit: int) -> Sequence[Backfill]:
-        query = _NEWEST_FIRST.where(backfills.c.job_id == job_id).limit(limit)
+        # With an equality, PostgreSQL could walk the primary key in search of the job's rows.
+        query = _NEWEST_FIRST.where(backfills.c.job_id.between(job_id, job_id)).limit(limit)
         return BACKFILL.load_readable(conn.scalars(query))
 
     @override
