@@ -3,7 +3,7 @@ import pytest
 from tests.aged.resources import FullInstallation
 from tests.api.access.callers import guarded
 from tests.api.harness import serving
-from tests.support.stores import make_store
+from tests.support import stores
 from tocsin.domain.periods import listing
 from tocsin.services.stats import timeline_periods
 from tocsin.store.sql.common import scans
@@ -14,9 +14,18 @@ def store_kind(request):
     return request.param
 
 
+@pytest.fixture(autouse=True)
+async def _own_databases(monkeypatch):
+    """A reused PostgreSQL database would plan with the statistics of another test's rows."""
+    monkeypatch.setattr(stores, "_databases", used := [])
+    yield
+    for database in used:
+        await database.close()
+
+
 @pytest.fixture
 async def api(store_kind, tmp_path):
-    store = make_store(store_kind, tmp_path, inline=True)
+    store = stores.make_store(store_kind, tmp_path, inline=True)
     await store.open()
     async with serving(store) as made:
         yield made
