@@ -49,6 +49,7 @@ class Suite:
             return 1
         planned = json.loads(plan.read_text())
         self.report.tier, self.report.left_out = planned["tier"], planned["left_out"]
+        self.report.overhead[tiers.COLLECTION] = planned["cpu_seconds"]
         self._rerun_timeouts()
         lost = [test for test in planned["tests"] if test not in self.report.results]
         if lost and not self.report.failures:
@@ -64,8 +65,6 @@ class Suite:
             command.append("--override-ini=faulthandler_exit_on_timeout=true")
         done = run_measured(command)
         found = read_results(results)
-        in_tests = sum(result.cpu_seconds for result in found.values())
-        self.report.overhead[tiers.PYTEST] += max(0, done.cpu_seconds - in_tests)
         if done.code not in {0, pytest.ExitCode.NO_TESTS_COLLECTED} and not Report(found).failures:
             self.report.errors.append(f"pytest exited with {done.code}")
         return found

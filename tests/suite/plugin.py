@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+import time
 import traceback
 from collections import Counter
 from pathlib import Path
@@ -66,9 +67,13 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     config.hook.pytest_deselected(items=list(left_out))
     items[:] = [item for item in items if item not in left_out]
     if plan := config.getoption("plan"):
-        tests = [item.nodeid for item in items]
-        counts, tier = Counter(left_out.values()), config.getoption("tier")
-        plan.write_text(json.dumps({"tests": tests, "left_out": counts, "tier": tier}))
+        planned = {
+            "tests": [item.nodeid for item in items],
+            "left_out": Counter(left_out.values()),
+            "tier": config.getoption("tier"),
+            "cpu_seconds": time.process_time(),
+        }
+        plan.write_text(json.dumps(planned))
 
 
 @pytest.hookimpl(tryfirst=True)

@@ -34,7 +34,7 @@ def test_a_tier_follows_from_folder_markers_needs_and_store(folder, given, expec
 def test_the_rule_and_the_budgets_name_only_what_exists():
     named = tiers.SLOW_FOLDERS.union(*tiers.STORE_FOLDERS.values(), *tiers.BUDGETS.values())
     folders = {path.name for path in (needs.ROOT / "tests").iterdir()}
-    assert named - folders == {tiers.STATIC, tiers.PYTEST}
+    assert named - folders == {tiers.STATIC, tiers.COLLECTION}
     assert tiers.FAST_NEEDS.issubset(needs.NEEDS)
 
 

@@ -15,12 +15,12 @@ STORE_FOLDERS = {"postgres": {"conformance", "postgres"}, "replicated": {"replic
 """Elsewhere, a case on one of these stores repeats one on SQLite."""
 
 STATIC = "static checks"
-PYTEST = "pytest itself"
+COLLECTION = "collection"
 
 BUDGETS = {
     "fast": {
         STATIC: 150,
-        PYTEST: 90,
+        COLLECTION: 90,
         "aged": 10,
         "api": 330,
         "channels": 25,
@@ -46,7 +46,7 @@ BUDGETS = {
         "watchers": 5,
     },
     "slow": {
-        PYTEST: 60,
+        COLLECTION: 60,
         "aged": 120,
         "api": 280,
         "bench": 10,
