@@ -336,6 +336,8 @@ async def test_audit_entries_are_filtered_and_listed_newest_first(store: Store) 
     assert await audited(store, subject="j1") == [delete, create]
     assert await audited(store, subject="id-k1") == [key]
     assert await audited(store, since=delete.at, until=key.at) == [batch, delete]
+    assert await audited(store, until=key.at, before=batch.id) == [delete, create]
+    assert await audited(store, until=batch.at, before=key.id) == [delete, create]
 
 
 async def test_audit_entries_can_be_added_on_their_own(store: Store) -> None:

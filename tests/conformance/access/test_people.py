@@ -87,3 +87,10 @@ async def test_simultaneous_attempts_never_exceed_a_limit(store):
     await store.refund_attempt(["a"])
     assert [await take({"a": 3, "b": 4}) for _ in range(2)] == [None, NOW + HOUR]
     assert await take({"a": 1}, NOW + HOUR) is None
+
+
+async def test_a_block_by_several_counters_ends_with_the_last(store):
+    for counter, now in (("a", NOW), ("b", NOW + 2), ("c", NOW + 1)):
+        assert await store.take_attempt({counter: 1}, now=now, window=HOUR) is None
+    limits = dict.fromkeys("abc", 1)
+    assert await store.take_attempt(limits, now=NOW + 3, window=HOUR) == NOW + 2 + HOUR

@@ -262,6 +262,18 @@ async def test_another_attempt_of_the_same_number_is_not_the_same_result(store: 
     assert await stored(store, claimed) == before
 
 
+async def test_a_second_attempt_is_not_taken_for_recorded_because_the_first_is(
+    store: Store,
+) -> None:
+    await join(store)
+    await add(store, job(schedule=at(NOW)))
+    await record(store, fail(await claim_one(store), NOW))
+    retry = await claim_one(store, NOW + MINUTE)
+    await store.cancel_executions(reason=Reason.REQUESTED, now=NOW, job_id=retry.job.id)
+    await record(store, succeed(retry, NOW + MINUTE), now=NOW + MINUTE)
+    assert [attempt.http_status for attempt in (await stored(store, retry)).attempts] == [503, 200]
+
+
 async def test_a_partly_repeated_batch_stores_its_new_results(store: Store) -> None:
     await add(store, job(), job())
     await join(store)

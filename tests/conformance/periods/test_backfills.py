@@ -1,6 +1,7 @@
 """How every store keeps the backfills of a repair."""
 
 import asyncio
+from dataclasses import replace
 from uuid import uuid4
 
 from tests.support import build
@@ -65,3 +66,21 @@ async def test_simultaneous_checks_start_one_run_and_skip_a_period_done_meanwhil
     await record(store, build.succeed(await claim_one(store), NOW))
     (ended,) = await store.list_backfills(load.id, 1)
     assert (ended.state, ended.remaining) == (BackfillState.SUCCEEDED, 0)
+
+
+async def test_a_repeated_request_gets_its_first_backfill_even_if_that_has_ended(store):
+    load = await add_job(store)
+    first, second = backfill(load), backfill(load)
+    await store.add_backfill(first, request=build.request(result=[first.id]))
+    await store.cancel_backfills(load.id, now=NOW)
+    repeated = await store.add_backfill(second, request=build.request(result=[second.id]))
+    assert (repeated.id, await store.get_backfills([second.id])) == (first.id, [])
+
+
+async def test_a_job_lists_only_its_own_backfills_newest_first(store):
+    jobs = sorted([await add_job(store) for _ in range(3)], key=lambda added: added.id)
+    ids = sorted(str(uuid4()) for _ in range(9))
+    for backfill_id, owner in zip(ids, jobs * 3, strict=True):
+        await store.add_backfill(replace(backfill(owner), id=backfill_id))
+        await store.cancel_backfills(owner.id, now=NOW)
+    assert [found.id for found in await store.list_backfills(jobs[1].id, 2)] == [ids[7], ids[4]]

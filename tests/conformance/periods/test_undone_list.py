@@ -51,6 +51,7 @@ async def test_the_list_has_pages_and_loses_a_deleted_job(api):
     first = await api.get(UNDONE, limit=3)
     items = first["items"] + (await api.get(UNDONE, cursor=first["next_cursor"]))["items"]
     assert [item["job_name"] for item in items] == ["b", "a", "b", "a"]
+    assert (await api.get(UNDONE, limit=4))["next_cursor"] is None
     assert await count(api, job="a") == (2, 0)
     await api.ask("DELETE", f"{JOBS}/a", status=204)
     assert (await count(api), await api.store.count_undone_by_namespace()) == (

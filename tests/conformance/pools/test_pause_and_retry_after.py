@@ -17,9 +17,9 @@ from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.store.port.documents import DocumentKind
 
 
-async def respond(store, running, status, retry_after, now=NOW):
+def result_of(running, status, retry_after, now=NOW):
     attempt = failed_attempt(http_status=status)
-    result = settle_attempt(
+    return settle_attempt(
         running.execution,
         attempt,
         running.job.spec,
@@ -27,7 +27,10 @@ async def respond(store, running, status, retry_after, now=NOW):
         request_written=True,
         retry_after=retry_after,
     )
-    await record(store, result, now=now)
+
+
+async def respond(store, running, status, retry_after, now=NOW):
+    await record(store, result_of(running, status, retry_after, now), now=now)
 
 
 async def test_a_pause_outlasts_edits_but_not_the_pool(store):
@@ -77,3 +80,12 @@ async def test_only_a_429_with_retry_after_holds_and_the_hold_can_be_ended(store
     await respond(store, await claim_one(store), 429, MINUTE)
     await drive.rewind_all(store, NOW - 1)
     assert (await usage(store)).held_until is None, "the clock was ahead"
+
+
+async def test_of_429s_that_are_recorded_together_the_longest_holds(store):
+    await put_pool(store, concurrency=3)
+    await add_due(store, *one_offs("abcd", retry=RetryPolicy(max_attempts=1)))
+    delays = zip(await claim_all(store), (SECOND, MINUTE, SECOND), strict=True)
+    await record(store, *(result_of(running, 429, delay) for running, delay in delays))
+    assert await started(store, NOW + MINUTE - 1) == []
+    assert await started(store, NOW + MINUTE) == ["d"]
