@@ -69,7 +69,7 @@ def empty_entries(size, prefix=b'{"resources":{"jobs":[%b]}}'):
 @pytest.fixture(scope="module", params=sampled([320, 1_024], 320))
 def limited(request, tmp_path_factory):
     """A node, and its memory limit in MiB."""
-    env = {"TOCSIN_MEMORY_LIMIT": f"{request.param}MiB"}
+    env = {"TOCSIN_MEMORY_LIMIT": f"{request.param}MiB", "TOCSIN_HEAVY_REQUEST_TIMEOUT": "10m"}
     server = Tocsin(tmp_path_factory.mktemp("limited"), env=env)
     server.forked = False  # A fork has more in its memory.
     yield server.start(), request.param

@@ -37,7 +37,8 @@ def test_the_image_fires_a_job_as_its_user_on_a_read_only_root(tmp_path):
         try:
             smoke_test = (sys.executable, "tools/smoke_test.py", URL, f"{URL}/healthz")
             run(*smoke_test, cwd=ROOT, env={"TOCSIN_KEY": KEY})
-            assert httpx.get(f"{URL}/manual/search.json", trust_env=False).json()
+            index = httpx.get(f"{URL}/manual/search.json", trust_env=False, timeout=WAIT_TIMEOUT)
+            assert index.json()
             pid = int(Path(f"/proc/{container.pid}/task/{container.pid}/children").read_text())
 
             def execute(*command):
