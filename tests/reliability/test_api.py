@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from tests.api.access.callers import Guarded, guarded
+from tests.api.harness import serving
 from tests.reliability.world import World
 from tests.support import build
 from tests.support.build import DAY, HOUR, NOW
@@ -123,3 +124,16 @@ async def test_names_stay_text_in_a_spreadsheet(site: Guarded) -> None:
     assert (sync["name"], risky["name"], risky["tags"][:2]) == ("sync", "'007", "'=")
     assert (sync["success_rate"], sync["change_success_rate"]) == ("0.333333", "-0.666667")
     assert [day["succeeded"] for day in await table("day")] == ["4", "2", "2", ""]
+
+
+@pytest.mark.parametrize(
+    ("query", "status"),
+    [
+        ("from=2025-01-01&to=2026-03-06", 200),
+        ("from=2025-01-01&to=2026-03-07", 422),
+        ("month=last&from=2025-01-01", 422),
+    ],
+)
+async def test_a_period_is_either_a_month_or_up_to_430_days(query, status):
+    async with serving(InMemory()) as api:
+        await api.ask("GET", f"/api/v1/reliability?{query}", status=status)

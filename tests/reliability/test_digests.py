@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 import pytest
@@ -13,8 +14,10 @@ from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.channels.texts import body_text, format_headline
 from tocsin.channels.webhook import build_payload
+from tocsin.domain.alerts.notification import ReportSummary
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import Track
+from tocsin.domain.resources.kinds import DocumentKind
 from tocsin.engine.maintenance.reliability_digests import DigestScheduler
 from tocsin.engine.notifier_port import NotificationError
 from tocsin.store.port import Store
@@ -125,3 +128,25 @@ async def test_a_digest_needs_a_suitable_channel(site: Site) -> None:
     await site.put("channels/pager", {"kind": "pagerduty", "settings": {"routing_key": "a" * 32}})
     assert await problems("pager") == [("channel", "unsuitable_channel")]
     assert await problems("nobody") == [("channel", "unknown_channel")]
+
+
+@pytest.mark.parametrize("store", ["sqlite"], indirect=True)
+async def test_a_digest_is_queued_once_for_a_period_and_not_after_an_edit(site):
+    store = site.world.store
+    queue = partial(
+        store.queue_digest, summary=ReportSummary(title="", lines=(), path="", data={}), now=NOW
+    )
+    await site.put("digests/weekly", {"channel": "ops"})
+    [digest] = await store.list_documents("default", DocumentKind.DIGEST)
+    assert [await queue(digest, period_end=day) for day in (7, 7, 14)] == [True, False, True]
+    await site.put("digests/weekly", {"channel": "ops", "title": "New"}, 200)
+    assert not await queue(digest, period_end=21)
+
+
+@pytest.mark.parametrize("store", ["sqlite"], indirect=True)
+async def test_a_digest_shows_that_its_channel_is_disabled(site):
+    await site.put("digests/weekly", {"channel": "ops"})
+    await site.put("channels/ops", HOOK | {"enabled": False}, 200)
+    assert (
+        "the channel 'ops' is disabled" in (await site.api.get("/api/v1/digests/weekly")).values()
+    )

@@ -11,7 +11,7 @@ from tests.api.harness import Api, serving
 from tests.reliability.recount import Recount, date_of
 from tests.reliability.world import World
 from tests.support import build
-from tests.support.build import DAY, HOUR, MINUTE, NOW
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tests.support.scale import sampled
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
@@ -19,7 +19,7 @@ from tocsin.domain.claims.clock_rewind import plan_rewind
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.reliability.counts import Counts
 from tocsin.domain.reliability.period import Period
-from tocsin.domain.reliability.report import ReliabilityQuery
+from tocsin.domain.reliability.report import GroupBy, ReliabilityQuery
 from tocsin.domain.reliability.subjects import MAX_GROUPS
 from tocsin.store.port import Store
 from tocsin.store.sql.common.upsert import upsert_rows
@@ -284,3 +284,46 @@ async def test_counting_resumes_after_the_clock_was_set_back() -> None:
     async with serving(store) as api:
         assert (await api.get(URL, month="2026-01"))["current"]["succeeded"] == 1
         assert (await api.get(URL, month="2026-02"))["current"] is None
+
+
+async def first_day(world, **filters):
+    query = ReliabilityQuery(
+        period=Period(NOW // DAY, NOW // DAY + 1), namespace="default", **filters
+    )
+    return await world.store.reliability_report(query, now=world.now)
+
+
+async def test_runs_from_before_the_first_rollup_are_counted_once():
+    world = World(InMemory())
+    await world.join()
+    await world.add(*(build.job(name, build.every(HOUR)) for name in "abc"))
+    await world.run()
+    await world.store.begin_rollups(now=NOW)
+    world.desk.clock.pass_by(HOUR)
+    await world.run()
+    await world.store.backfill_rollups(limit=2)
+    assert not (await first_day(world)).complete
+    await world.maintain()
+    report = await first_day(world)
+    assert (report.complete, report.current.counts.succeeded) == (True, 6)
+
+
+async def test_a_monitors_figures_outlast_its_deletion_and_that_of_its_incident():
+    world = World(InMemory())
+    desk = world.desk
+    await world.maintain()
+    backup = await desk.monitor("backup")
+    await desk.monitor("foreign", namespace="other")
+    await desk.wait(HOUR)
+    for say in (desk.succeed, desk.fail, desk.succeed):
+        await say("backup", "foreign", "mail")
+        await world.maintain()
+        await desk.wait(HOUR - SECOND)
+    before = await first_day(world, subject=backup.id)
+    await desk.delete("backup")
+    await world.store.purge_incidents(before=world.now)
+    for report in (before, await first_day(world, subject=backup.id)):
+        assert report.current.counts == Counts(up=2 * HOUR, down=HOUR)
+        assert [record.recovered_after for record in report.current.incidents] == [HOUR]
+    rows = (await first_day(world, by=GroupBy.MONITOR)).rows
+    assert {row.label.name: row.label.deleted for row in rows} == {"backup": True, "mail": False}

@@ -9,6 +9,8 @@ from tests.api.harness import Api, serving
 from tests.support.stores import InMemory
 from tocsin.channels.registry import all_kinds
 from tocsin.channels.settings import SettingType
+from tocsin.domain.errors import FieldProblem
+from tocsin.services.alerts.channel_secrets import ChannelSecrets, without_references
 from tocsin.services.alerts.channels import decrypted_settings
 from tocsin.services.secrets.master_key_encryption import Cipher
 from tocsin.store.port.documents import DocumentKind
@@ -196,3 +198,20 @@ async def test_the_usual_urls_are_shown(api, kind, url):
     channel = {"kind": kind, "settings": {**REQUIRED[kind], name: url}}
     response = await api.ask("PUT", f"{CHANNELS}/ops", json=channel, status=201)
     assert response.json()["settings"][name] == url
+
+
+def test_a_setting_is_public_only_if_all_its_texts_are_references():
+    reference = {"Authorization": "Bearer {{ secret.TOKEN }}"}
+    settings = {"pure": reference, "mixed": reference | {"X-Key": "hunter2"}}
+    assert without_references(settings.keys(), settings) == {"mixed"}
+
+
+def test_one_mistyped_reference_among_headers_is_refused():
+    written = ChannelSecrets({"headers": {"X-Team": "ops", "X-Key": "{{ secrets.KEY }}"}})
+    assert [problem.field for problem in written.find_malformed()] == ["headers"]
+
+
+def test_a_setting_is_not_judged_until_all_its_secrets_have_values():
+    written = ChannelSecrets({"url": "{{ secret.HOST }}/{{ secret.PATH }}"})
+    problem = FieldProblem(field="url", message="is no URL", code="pattern")
+    assert written.hide_values([problem], {"HOST": "example.com"}) == []

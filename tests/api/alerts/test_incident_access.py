@@ -4,7 +4,11 @@ import pytest
 
 from tests.api.access.callers import guarded
 from tests.api.job_runs import fail, run
+from tests.api.monitors.single_monitor import SYNC, ping_url
+from tests.support.alert_desk import AlertDesk
+from tests.support.build import MINUTE, every
 from tests.support.stores import InMemory
+from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS
 
 INCIDENTS = "/api/v1/incidents"
 
@@ -43,3 +47,51 @@ async def test_changes_are_rejected_while_another_subject_is_down(action):
         await run(server.api, "payroll", ok=True)
         response = await client.post(f"{INCIDENTS}/1/{action}")
         assert [one["name"] for one in response.json()["subjects"]] == ["cleanup"]
+
+
+async def test_a_limited_key_finds_an_incident_by_any_of_its_own_subjects(store):
+    async with guarded(store) as server:
+        for name in ("cleanup", "backup"):
+            await fail(server.api, name, "ops")
+        client = await server.of(tags=["ops"])
+        [listed] = (await client.get(f"{INCIDENTS}?subject=backup")).json()["items"]
+        assert listed["subject_count"] == 2
+
+
+async def test_a_job_that_has_left_a_keys_tags_is_not_retried_through_an_old_incident(store):
+    async with guarded(store) as server:
+        await fail(server.api, "cleanup", "ops")
+        await server.api.ask("POST", f"{INCIDENTS}/1/close")
+        await server.api.ask("PATCH", "/api/v1/jobs/cleanup", json={"tags": ["finance"]})
+        client = await server.of(role="operator", tags=["ops"])
+        assert (await client.post(f"{INCIDENTS}/1/retry")).json()["started"] == 0
+        assert (await server.api.client.post(f"{INCIDENTS}/1/retry")).json()["started"] == 1
+        events = (await client.get(f"{INCIDENTS}/1/timeline")).json()["items"]
+        assert "retried" not in [event["kind"] for event in events]
+
+
+@pytest.mark.parametrize(("tag", "status"), [("ops", 200), ("finance", 404)])
+async def test_a_limited_key_ends_only_the_silences_of_its_own_monitors(store, tag, status):
+    async with guarded(store) as server:
+        await ping_url(server.api, tags=[tag])
+        [silence] = (
+            await server.api.client.post(f"{SYNC}/silence", json={"duration": "1h"})
+        ).json()["items"]
+        client = await server.of(role="operator", tags=["ops"])
+        assert (await client.post(f"/api/v1/silences/{silence['name']}/end")).status_code == status
+
+
+async def test_a_limited_key_silences_only_its_own_part_of_a_large_incident(store):
+    desk, own = (
+        AlertDesk(store),
+        [f"shard-{number:02}" for number in range(MAX_LISTED_SUBJECTS + 1)],
+    )
+    for name in (*own, "payroll"):
+        await desk.monitor(name, schedule=every(MINUTE), tags=("ops",) if name in own else ())
+    await desk.wait(2 * MINUTE)
+    async with guarded(store) as server:
+        client = await server.of(role="operator", tags=["ops"])
+        [silence] = (await client.post(f"{INCIDENTS}/1/silence", json={"duration": "1h"})).json()[
+            "items"
+        ]
+        assert silence["when"]["names"] == own

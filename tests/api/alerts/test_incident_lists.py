@@ -6,10 +6,12 @@ import pytest
 
 from tests.api.alerts.incidents import fail
 from tests.api.harness import Api
-from tests.support.build import MINUTE
+from tests.support.alert_desk import AlertDesk
+from tests.support.build import MINUTE, every
+from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.services.common.ids import Uuid7
-from tocsin.store.port.alerts import Delivery
+from tocsin.store.port.alerts import MAX_LISTED_SUBJECTS, Delivery, IncidentQuery
 
 INCIDENTS = "/api/v1/incidents"
 CHANNEL = {"kind": "webhook", "settings": {"url": "https://hooks.example/alerts"}}
@@ -89,3 +91,49 @@ async def test_an_incident_is_not_notified_until_there_is_a_channel(api):
     await fail(api, "first")
     found = await api.get(f"{INCIDENTS}/1")
     assert (found["channels"], found["told_at"], found["undeliverable"]) == ([], None, True)
+
+
+async def test_the_filters_of_incidents_apply_together(store):
+    desk = AlertDesk(store)
+    sync = await desk.monitor("sync", reopen_within=0, tags=("shop",))
+    await desk.monitor("mail", tags=("shop",))
+    await desk.fail("sync", "mail")
+    await desk.succeed("sync")
+    await desk.fail("sync")
+    for filters, numbers in (
+        ({"subject": sync.id, "open": True}, [3]),
+        ({"subject": sync.id, "open": False}, [1]),
+        ({"subject": sync.id, "namespace": None}, [3, 1]),
+        ({"subject": sync.id, "namespace": "other"}, []),
+        ({"subject": sync.id, "severity": Severity.INFO}, []),
+        ({"subject": "sync", "any_tags": ("shop",), "open": False}, [1]),
+        ({"number": 1, "open": True}, []),
+        ({"number": 2, "open": True}, [2]),
+        ({"open": True, "namespace": "other"}, []),
+        ({"any_tags": ("shop", "crm"), "limit": 2}, [3, 2]),
+        ({"before": "nonsense"}, []),
+    ):
+        page = await store.list_incidents(IncidentQuery(**filters))
+        assert [view.state.number for view in page.items] == numbers, filters
+
+
+async def test_an_incident_that_just_fits_lists_each_subject_once(store):
+    desk, names = AlertDesk(store), [f"shard-{number:02}" for number in range(MAX_LISTED_SUBJECTS)]
+    for name in names:
+        await desk.monitor(name, schedule=every(MINUTE))
+    await desk.wait(2 * MINUTE)
+    assert sorted((await desk.down())[1]) == names
+
+
+@pytest.mark.parametrize("ref", ["9" * 19, "\N{ARABIC-INDIC DIGIT ONE}"])
+async def test_a_number_that_no_incident_can_have_is_not_found(api, ref):
+    await AlertDesk(api.store).fail("sync")
+    await api.ask("GET", f"/api/v1/incidents/{ref}", status=404)
+
+
+@pytest.mark.parametrize("action", ["acknowledge", "close"])
+async def test_a_recovered_incident_cannot_be_changed(api, action):
+    desk = AlertDesk(api.store)
+    await desk.fail("sync")
+    await desk.succeed("sync")
+    await api.ask("POST", f"/api/v1/incidents/1/{action}", status=409)

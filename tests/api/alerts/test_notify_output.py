@@ -186,3 +186,12 @@ async def test_a_used_channel_can_neither_be_deleted_nor_become_a_pager(lab):
     await api.ask("PATCH", f"{JOBS}/export", json={"notify_output": ["mail"]})
     await box.run(b"new")
     assert [one.output.text for one in await box.received()] == ["new"]
+
+
+async def test_output_is_kept_neither_for_a_disabled_channel_nor_for_another(quick):
+    box = await Mailbox.open(quick)
+    await quick.api.ask("PUT", f"{CHANNELS}/other", status=201, json=HOOK)
+    await quick.api.ask("PUT", f"{CHANNELS}/mail", json=HOOK | {"enabled": False})
+    await box.run(b"done\n")
+    await quick.api.ask("PUT", f"{CHANNELS}/mail", json=HOOK)
+    assert await box.received() == []

@@ -67,3 +67,43 @@ async def test_only_a_failure_with_a_run_id_can_be_retried(api, fields):
     report = {"will_retry": True, **fields}
     problems = await api.problems("POST", f"{SYNC}/reports", json=report)
     assert problems == [("will_retry", "conflict")]
+
+
+async def test_a_run_succeeds_with_its_last_part_which_may_be_delayed(api):
+    await ping_url(api)
+    await send(api, "failed")
+    await send_at(api, NOW + MINUTE, "succeeded", new_parts=["x", "y"], resumes_in="2d")
+    assert await api.store.next_monitor_check() == NOW + MINUTE + 3 * DAY
+    assert (await send_at(api, NOW + HOUR, "succeeded", part="x"))["health"] == "down"
+    assert (await send_at(api, NOW + 2 * DAY, "succeeded", part="y"))["health"] == "up"
+
+
+async def test_a_blocked_run_fails_after_the_grace(api):
+    await ping_url(api, schedule={"every": "1d"}, grace="1m")
+    await send(api, "started", run="a")
+    await send(api, "log", run="a", error="no image", blocked=True)
+    assert (await wait_until(api, NOW + MINUTE))["error"] == "no image"
+
+
+async def test_a_run_without_a_result_counts_before_its_source_is_known(api):
+    await ping_url(api)
+    assert (await send(api, "ended", run="a", environment="live"))["health"] == "unknown"
+
+
+@pytest.mark.parametrize(
+    ("field", "value", "rest"),
+    [
+        ("manual", True, {"status": "failed", "will_retry": True}),
+        ("resumes_in", "1m", {"status": "failed"}),
+        ("blocked", True, {"status": "log"}),
+        ("blocked", True, {"status": "failed", "error": "no image"}),
+        ("part", "x", {"status": "started"}),
+        ("part", "x", {"status": "succeeded", "run": None}),
+        ("new_parts", ["x"], {"status": "failed"}),
+    ],
+)
+async def test_a_field_that_could_have_no_effect_on_the_run_is_refused(api, field, value, rest):
+    await ping_url(api)
+    assert await api.problems(
+        "POST", f"{SYNC}/reports", json={"run": "a", field: value, **rest}
+    ) == [(field, "conflict")]

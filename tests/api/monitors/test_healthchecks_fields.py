@@ -8,7 +8,7 @@ from tests.api.monitors.healthchecks import ALL, ask, make, ping, where
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tocsin.api.monitors.healthchecks_api import QUERY_PARAMETERS
 from tocsin.domain.monitors.deadlines import check_deadlines
-from tocsin.services.monitors.healthchecks_fields import EMAIL_FILTERS, CheckSpec
+from tocsin.services.monitors.healthchecks_fields import EMAIL_FILTERS, CheckSpec, monitor_fields
 
 RUN = "123e4567-e89b-12d3-a456-426614174000"
 FILTER = {"filter_http_body": True}
@@ -220,3 +220,33 @@ async def test_an_unknown_query_parameter_gets_a_warning(api):
         response = await api.client.request(method, path)
         assert response.is_success
         assert response.headers["tocsin-warning"].endswith(f"valid parameters are {valid}")
+
+
+async def test_a_check_is_a_duplicate_only_if_all_its_unique_fields_match(api):
+    for timeout, status in ((60, 201), (120, 201), (120, 200)):
+        await make(api, status, name="sync", timeout=timeout, unique=["name", "timeout"])
+
+
+@pytest.mark.parametrize("body", [{"unique": ["name", "desc"]}, {"timeout": 60.5}])
+async def test_a_partly_valid_value_is_refused(api, body):
+    await make(api, 400, **body)
+
+
+@pytest.mark.parametrize(
+    ("text", "kind", "zone"),
+    [
+        ("@daily", "cron", "Europe/Riga"),
+        ("daily", "oncalendar", "Europe/Riga"),
+        ("12:00 UTC", "oncalendar", "UTC"),
+    ],
+)
+def test_a_short_schedule_is_recognized_and_its_own_zone_wins(text, kind, zone):
+    assert monitor_fields(CheckSpec(schedule=text, tz="Europe/Riga"))["schedule"] == {
+        kind: text,
+        "timezone": zone,
+    }
+
+
+async def test_an_empty_slug_restores_the_default(api):
+    check = await make(api, name="sync", slug="custom")
+    assert (await ask(api, "POST", where(check), json={"slug": ""}))["slug"] == "sync"

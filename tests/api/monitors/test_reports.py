@@ -7,6 +7,8 @@ from tests.api.harness import Api
 from tests.api.monitors.single_monitor import SYNC, ping_url
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import format_instant
+from tocsin.domain.monitors.state import Report, ReportStatus
+from tocsin.services.monitors.json_reports import QueuedMessage, Sender
 
 
 async def test_the_error_of_a_traceback_is_its_last_line(api):
@@ -122,3 +124,10 @@ async def test_a_job_fires_and_a_monitor_is_due_at_the_times_of_a_calendar(api):
         api.clock.now = due
         assert [one.fire_time for one in await api.run()] == [due]
         await api.client.get(url)
+
+
+def test_a_clock_that_is_ahead_dates_no_report_in_the_future():
+    message = QueuedMessage(queue="reports", id="1", sent_at=NOW + HOUR, body="")
+    sender = Sender(source="reports", sent_at=NOW, queued=message)
+    sent = Report(id="1", status=ReportStatus.SUCCEEDED, at=NOW, client_time=NOW + HOUR)
+    assert sender.apply_queue_metadata(sent).happened_at == NOW

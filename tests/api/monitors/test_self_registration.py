@@ -12,12 +12,15 @@ from msgspec import structs
 from tests.api.access.callers import Guarded, guarded
 from tests.api.harness import Api, make_api
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
+from tests.support.monitors import Watching
 from tests.support.stores import InMemory
 from tocsin.api.app import create_api
 from tocsin.api.auth.rate_limit_counters import RateCounters, parse_rate
 from tocsin.domain.instant import format_instant
 from tocsin.services.monitors import report_batching
 from tocsin.services.monitors.lenient_parsing import read_timestamp
+from tocsin.services.monitors.self_registration import RegisteredProgram
+from tocsin.services.monitors.self_registration_fields import extract_schedule
 from tocsin.store.port import Store
 from tocsin.store.port.monitors import MonitorWithState
 
@@ -480,3 +483,18 @@ async def test_a_report_names_the_parts_of_its_definition_that_an_edit_overrides
     assert await report(grace="600s") is None
     assert await report(grace="5m", slug="other") == ["monitor.grace", "monitor.slug"]
     assert await report(grace="soon") == ["monitor.grace"]
+
+
+def test_a_program_is_running_even_if_an_earlier_run_has_died():
+    watching = Watching(longest_run=MINUTE).start(NOW, "a").look(NOW + HOUR).start(NOW + HOUR, "b")
+    assert RegisteredProgram(monitor=watching.monitor, state=watching.state).status == "running"
+
+
+@pytest.mark.parametrize(("sent", "shown"), [(NOW - MINUTE, NOW - MINUTE), (NOW + HOUR, NOW)])
+def test_a_programs_own_timestamp_is_shown_unless_it_is_in_the_future(sent, shown):
+    watching = Watching().succeed(NOW, client_time=sent)
+    assert RegisteredProgram(monitor=watching.monitor, state=watching.state).timestamp == shown
+
+
+def test_a_blank_schedule_does_not_hide_another_field():
+    assert extract_schedule({"schedule": " ", "cron": "@daily"}, NOW)[0] == "cron"

@@ -8,6 +8,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from tests.support.build import every
+from tests.support.monitors import Watching
 from tests.support.scale import examples
 from tocsin.domain.alerts.board import (
     MAX_ROWS,
@@ -19,6 +21,7 @@ from tocsin.domain.alerts.board import (
     RowStatus,
     plan_board_update,
 )
+from tocsin.domain.alerts.board_rows import build_board_row
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND, Millis, format_instant, parse_instant
 
 JAKARTA = DailyWindow.parse("00:00-06:00", timezone="Asia/Jakarta")
@@ -255,3 +258,55 @@ def test_whatever_the_clocks_do_each_window_that_began_ends_once(
     windows = list(dict.fromkeys(begun))
     assert windows == sorted(windows)
     assert ended in (windows, windows[:-1])
+
+
+def test_a_window_that_is_extended_after_its_summary_stays_closed():
+    closed = sent([row()], CLOSES, sent([row()], OPENS))
+    longer = replace(BOARD, window=replace(JAKARTA, closes=12 * 60))
+    assert plan_board_update(longer, closed, [row()], CLOSES + 2 * HOUR) == BoardPlan(
+        send=None, check_at=OPENS + DAY
+    )
+
+
+def test_a_window_that_is_shortened_closes_at_its_new_end():
+    shorter = replace(BOARD, window=replace(JAKARTA, closes=30))
+    assert (
+        plan_board_update(shorter, sent([row()], OPENS), [row()], OPENS + 1).check_at
+        == OPENS + 30 * MINUTE
+    )
+
+
+def row_of(watching):
+    return build_board_row(
+        watching.monitor, watching.state, window=(OPENS, CLOSES), now=OPENS, url=None
+    )
+
+
+@pytest.mark.parametrize(
+    ("interval", "succeeded_at", "status", "expected"),
+    [
+        (DAY, OPENS, "completed", True),
+        (6 * HOUR, OPENS - 1, "waiting", True),
+        (7 * HOUR, OPENS - HOUR, "waiting", False),
+    ],
+)
+def test_a_row_counts_only_successes_and_due_times_in_the_window(
+    interval, succeeded_at, status, expected
+):
+    shown = row_of(Watching(every(interval)).succeed(succeeded_at))
+    assert (shown.status, shown.expected) == (status, expected)
+
+
+def test_a_monitor_that_has_never_reported_is_missed_after_its_deadline():
+    assert row_of(Watching(every(DAY)).look(OPENS)).status == "missed"
+
+
+def test_a_row_is_running_since_its_oldest_run_began():
+    shown = row_of(Watching().start(OPENS - 9, "a").start(OPENS, "b"))
+    assert (shown.status, shown.since) == ("running", OPENS - 9)
+
+
+def test_a_dead_run_does_not_hide_a_running_one():
+    watching = Watching().start(OPENS - 2 * DAY, "dead").look(OPENS - HOUR).succeed(OPENS - 9, "a")
+    assert row_of(watching).status == "waiting"
+    assert row_of(watching.start(OPENS, "b")).status == "running"

@@ -303,3 +303,27 @@ async def test_the_alert_after_successes_hours_off_schedule_suggests_the_time_zo
         await desk.succeed("import")
         await desk.wait(DAY - SECOND)
     assert "2 h late. Check that the machine uses" in body_text(desk.channels.news[-1].notice)
+
+
+async def test_monitors_that_fail_together_each_keep_their_time_for_a_relapse(desk):
+    await desk.monitor("patient", reopen_within=2 * HOUR)
+    await desk.fail("patient", "usual")
+    await desk.succeed("patient", "usual")
+    await desk.wait(HOUR)
+    await desk.fail("patient", "usual")
+    assert await desk.down() == {1: ["patient"], 3: ["usual"]}
+
+
+@pytest.mark.parametrize(("age", "is_mentioned"), [(7 * DAY, True), (7 * DAY + 1, False)])
+async def test_an_alert_mentions_an_edit_of_the_last_week(desk, age, is_mentioned):
+    await desk.job("sync", created_at=NOW - 30 * DAY, updated_at=NOW - age)
+    await desk.job_ends("sync", count=1)
+    [view] = await desk.incidents()
+    assert (view.subjects[0].changed is not None) is is_mentioned
+
+
+async def test_setting_a_job_aside_closes_its_incident_without_a_recovery(desk):
+    job = await desk.job("sync")
+    await desk.job_ends("sync", count=1)
+    await desk.store.set_job_aside(job.id, now=desk.clock.now())
+    assert [view.state.closing for view in await desk.incidents()] == ["paused"]

@@ -239,3 +239,80 @@ async def test_a_join_is_reported_within_a_minute_on_a_channel_too_busy_for_edit
         for name in ("first", "second")
     )
     assert second - first == MINUTE
+
+
+STORM = [f"shard-{number}" for number in range(11)]
+
+
+async def test_a_digest_is_ended_once_after_the_last_of_its_incidents(desk):
+    await desk.fail(*STORM, "last")
+    await desk.succeed(*STORM)
+    await desk.wait(MINUTE)
+    opened, recovered = (news.notice for news in desk.channels.news)
+    assert (recovered.notification_type, len(recovered.digest)) == ("closed", 11)
+    await desk.pause("last")
+    await desk.wait(10 * MINUTE)
+    [end] = (news.notice for news in desk.channels.news[2:])
+    assert (end.ends_digest, end.incident.id) == (True, opened.incident.id)
+
+
+async def test_the_end_of_a_digest_is_retried_after_five_minutes(desk):
+    await desk.fail(*STORM)
+    await desk.succeed(*STORM[1:])
+    await desk.wait(2 * MINUTE)
+    desk.channels.broken["ops"], failed_at = NotificationError("503"), desk.clock.now()
+    await desk.pause(STORM[0])
+    assert await desk.store.failing_channels("default") == {("default", "ops"): "503"}
+    desk.channels.broken.clear()
+    await desk.wait(20 * MINUTE)
+    assert [news.at for news in desk.channels.news if news.notice.ends_digest] == [
+        failed_at + 5 * MINUTE
+    ]
+
+
+async def test_a_digest_keeps_its_id_when_another_node_takes_it_over(desk):
+    desk.outbox_sleeps = True
+    await desk.fail(*STORM)
+    [first] = await desk.claim_messages(MINUTE)
+    desk.clock.pass_by(MINUTE)
+    [second] = await desk.claim_messages(MINUTE)
+    assert second.digest == first.digest is not None
+
+
+async def test_a_lease_that_was_taken_over_cannot_be_renewed(desk):
+    desk.outbox_sleeps = True
+    await desk.fail("import")
+    [lost] = await desk.claim_messages(MINUTE)
+    desk.clock.pass_by(MINUTE)
+    await desk.claim_messages(MINUTE)
+    await desk.store.renew_message(lost, until=NOW + HOUR)
+    assert await desk.store.next_message_due() == desk.clock.now() + MINUTE
+
+
+async def test_a_message_in_flight_does_not_count_for_a_channels_new_destination(desk):
+    desk.outbox_sleeps = True
+    await desk.fail("import")
+    [message] = await desk.claim_messages(MINUTE)
+    await desk.channel("ops", url="https://example.com/new")
+    await desk.store.record_attempt(message, delivered(message, desk.clock.now()))
+    desk.outbox_sleeps = False
+    await desk.wait(MINUTE)
+    assert desk.news() == ["ops opened import"]
+
+
+async def test_an_unsent_recovery_is_dropped_if_its_subject_is_down_in_a_newer_incident(desk):
+    desk.outbox_sleeps = True
+    await desk.fail("import")
+    await desk.succeed("import")
+    await desk.wait(HOUR)
+    await desk.fail("import")
+    desk.outbox_sleeps = False
+    await desk.wait(MINUTE)
+    assert desk.news() == ["ops opened import"]
+
+
+async def test_a_channels_history_is_paged_from_the_newest_delivery(desk):
+    await desk.fail("a", "b", "c")
+    [newest] = await desk.store.list_deliveries("default", "ops", limit=1)
+    rest = await desk.store.list_deliveries("default", "ops", before=newest.id)
+    assert [delivery.incident_number for delivery in (newest, *rest)] == [3, 2, 1]

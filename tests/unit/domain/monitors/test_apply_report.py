@@ -96,3 +96,19 @@ def test_a_log_report_changes_nothing() -> None:
     one = Watching(NIGHTLY).fail(DUE)
     before = one.state
     assert one.hear(ReportStatus.LOG, DUE + MINUTE).state is before
+
+
+def test_a_quick_failure_keeps_its_own_error():
+    assert (
+        Watching(shortest_run=MINUTE).fail(NOW, duration=5, error="disk full").state.error
+        == "disk full"
+    )
+
+
+def test_a_success_code_does_not_turn_a_log_into_a_success():
+    assert Watching(success_codes=(3,)).hear(ReportStatus.LOG, NOW, exit_status=3).health == "new"
+
+
+def test_a_run_that_began_during_the_recovering_one_keeps_its_deadline():
+    watching = Watching(longest_run=HOUR).fail(NOW).start(NOW + 5, "a").start(NOW + 6, "b")
+    assert watching.succeed(NOW + 9, "a").look(NOW + DAY).signs == ["down", "up", "down"]

@@ -1,5 +1,7 @@
 """How missing reports affect a monitor."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, cron, every
@@ -7,6 +9,7 @@ from tests.support.monitors import Watching, outage
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.instant import parse_instant
+from tocsin.domain.monitors.deadlines import check_unless_queued, miss_deadline
 from tocsin.domain.monitors.due_times import report_deadline
 from tocsin.domain.monitors.model import Health, MonitorSpec
 from tocsin.domain.schedule import Schedule
@@ -273,3 +276,48 @@ def test_a_cancelled_run_is_forgiven_the_fire_time_that_it_outlasted() -> None:
 def test_cancelling_a_run_hides_neither_another_nor_a_failure() -> None:
     one = Watching(longest_run=HOUR).start(NOW, "a").start(NOW, "b").cancel(NOW + 1, "a")
     assert one.look(NOW + HOUR).cancel(NOW + HOUR).health is Health.DOWN
+
+
+@pytest.mark.parametrize(("failing", "health"), [({"reports"}, "up"), ({"other"}, "down")])
+def test_a_deadline_waits_only_for_the_monitors_own_queue(failing, health):
+    watching = Watching(every(HOUR)).succeed(NOW, queued=True, source="reports")
+    state = check_unless_queued(failing, watching.monitor, watching.state, NOW + DAY, ()).state
+    assert (state.health, state.check_at > NOW + DAY) == (health, True)
+
+
+def test_a_failing_queue_does_not_prolong_a_pause():
+    watching = Watching().succeed(NOW, queued=True, source="reports").pause(NOW, NOW + DAY)
+    assert (
+        check_unless_queued(
+            {"reports"}, watching.monitor, watching.state, NOW + DAY, ()
+        ).state.health
+        == "unknown"
+    )
+
+
+def test_a_check_ahead_of_the_deadline_counts_no_miss():
+    watching = Watching(every(HOUR)).succeed(NOW)
+    watching.state = replace(watching.state, check_at=NOW)
+    assert watching.look(NOW + HOUR).signals == []
+
+
+@pytest.mark.parametrize(
+    ("start", "end", "deadline"),
+    [(0, 30, 60), (0, 31, 331), (-99, 0, 300), (-99, -1, 60), (60, 100, 400), (61, 100, 60)],
+)
+def test_only_a_long_outage_while_a_report_is_expected_moves_its_deadline(start, end, deadline):
+    spec = MonitorSpec(schedule=every(HOUR), grace=MINUTE, early=0)
+    assert (
+        miss_deadline(spec, NOW, [outage(NOW + start * SECOND, NOW + end * SECOND)])
+        == NOW + deadline * SECOND
+    )
+
+
+def test_an_outage_during_a_run_leaves_a_failed_monitor_down():
+    watching = Watching(longest_run=HOUR).fail(NOW).start(NOW + MINUTE)
+    assert watching.look(NOW + DAY, outage(NOW + HOUR, NOW + DAY)).changes == ["down"]
+
+
+def test_an_interval_is_neither_due_nor_missed_after_its_end():
+    watching = Watching(every(HOUR, ends_at=NOW + 3 * HOUR)).succeed(NOW).look(NOW + DAY)
+    assert (watching.state.misses, watching.state.check_at) == (3, None)

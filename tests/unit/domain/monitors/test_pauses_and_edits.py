@@ -2,6 +2,9 @@
 
 from dataclasses import replace
 
+import pytest
+
+from tests.support import build
 from tests.support.build import DAY, HOUR, MINUTE, NOW, cron, every
 from tests.support.monitors import Watching
 from tocsin.domain.alerts.signal import SignalKind
@@ -89,3 +92,31 @@ def test_a_clock_rewind_clears_misses_below_the_threshold() -> None:
     assert one.state.misses == 2
     assert one.set_back(NOW + MINUTE).state.due_at == NOW + DAY + MINUTE
     assert one.state.misses == 0
+
+
+@pytest.mark.parametrize(("run", "due"), [("dead", DUE), (None, DUE + DAY)])
+def test_a_cancellation_excuses_a_due_time_only_if_a_live_run_outlasted_it(run, due):
+    watching = Watching(NIGHTLY, longest_run=HOUR).start(NOW, "dead").look(NOW + HOUR)
+    watching.start(DUE - 30 * MINUTE, "live")
+    assert watching.cancel(DUE, run).state.due_at == due
+
+
+def test_an_edit_keeps_the_alert_about_a_last_run_whatever_the_threshold():
+    watching = Watching(NIGHTLY, misses=2).succeed(NOW).look(NOW + 2 * DAY)
+    assert watching.revise(NOW + 2 * DAY, schedule=build.at(DUE)).health is Health.DOWN
+
+
+def test_a_clock_rewind_withdraws_the_alert_about_a_first_run_that_is_not_due():
+    watching = Watching(NIGHTLY).look(NOW + DAY).set_back(NOW + HOUR)
+    assert (watching.health, watching.signals[-1].dismissal) == (Health.NEW, "clock_reset")
+
+
+def test_a_clock_rewind_keeps_a_failure_and_an_earlier_miss():
+    failed = Watching(NIGHTLY).fail(NOW + 9 * DAY)
+    missed = Watching(NIGHTLY).succeed(NOW).look(NOW + 9 * DAY)
+    assert failed.set_back(NOW + DAY).health is missed.set_back(NOW + DAY).health is Health.DOWN
+
+
+def test_a_clock_rewind_makes_nothing_due_during_a_pause():
+    watching = Watching(NIGHTLY).pause(NOW + DAY).set_back(NOW + HOUR)
+    assert (watching.health, watching.state.due_at) == (Health.PAUSED, None)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, cron
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, cron, every
 from tests.support.monitors import Watching
 from tocsin.domain.alerts.signal import SignalKind
 from tocsin.domain.monitors.model import Health
@@ -90,3 +90,43 @@ def test_a_delayed_start_leaves_time_for_its_end_to_arrive():
     one = Watching(longest_run=HOUR).start(NOW + DAY, "a", client_time=NOW, delay=DAY)
     assert one.look(NOW + DAY + SECOND).signs == []
     assert one.look(NOW + DAY + MINUTE).signs == [SignalKind.DOWN]
+
+
+def test_an_older_failure_does_not_let_a_run_from_before_the_newest_one_recover():
+    watching = Watching().start(NOW + HOUR, "a").fail(NOW + 2 * HOUR, "b")
+    watching.fail(NOW + 3 * HOUR, "c", delay=3 * HOUR)
+    assert watching.succeed(NOW + 4 * HOUR, "a").health == "down"
+
+
+def test_a_start_that_its_result_has_overtaken_begins_no_run():
+    assert (
+        Watching().succeed(NOW, client_time=NOW).start(NOW + 1, client_time=NOW - SECOND).state.runs
+        == ()
+    )
+
+
+def test_a_quickly_reused_run_id_counts_if_a_run_is_due():
+    watching = Watching(every(10 * SECOND)).succeed(NOW, "a").succeed(NOW + 10 * SECOND, "a")
+    assert watching.state.due_at == NOW + 20 * SECOND
+
+
+@pytest.mark.parametrize(("behind", "health"), [(15 * MINUTE, "up"), (15 * MINUTE + 1, "down")])
+def test_a_clock_may_lag_a_quarter_of_an_hour_behind_a_failure_without_a_time(behind, health):
+    assert Watching().fail(NOW).succeed(NOW + SECOND, client_time=NOW - behind).health == health
+
+
+@pytest.mark.parametrize(
+    ("client_time", "duration"), [(None, MINUTE), (NOW - HOUR + 7, 7), (NOW - DAY, 0)]
+)
+def test_a_duration_mixes_no_clocks_and_is_never_negative(client_time, duration):
+    watching = Watching().start(NOW, "a", client_time=NOW - HOUR)
+    assert watching.succeed(NOW + MINUTE, "a", client_time=client_time).state.duration == duration
+
+
+@pytest.mark.parametrize(("version", "due"), [(1, NOW - 4 * HOUR), (2, NOW)])
+def test_a_run_from_before_the_creation_makes_nothing_due_before_an_edit(version, due):
+    assert Watching(every(HOUR), version=version).succeed(NOW, delay=5 * HOUR).state.due_at == due
+
+
+def test_an_old_failure_waits_a_minute_for_the_runs_that_followed_it():
+    assert Watching(every(HOUR)).fail(NOW, delay=5 * HOUR).state.check_at == NOW + MINUTE

@@ -24,3 +24,11 @@ def test_added_tables_equal_the_sums_by_key(seed):
         found = {(key, name): n for key, one in table.rows() for name, n in asdict(one).items()}
         assert Counter(found) == expected
         assert table.keys == sorted({*table.keys, *new})
+
+
+@pytest.mark.parametrize(
+    ("keys", "failed"), [("abcde", [0, 1, 0, 2, 0]), ("acd", [0, 0, 2]), ("d", [2])]
+)
+def test_selected_rows_keep_their_counts_and_missing_ones_are_zero(keys, failed):
+    table = CountTable.from_counts({"b": Counts(failed=1), "d": Counts(failed=2)})
+    assert [counts.failed for _, counts in table.select(list(keys)).rows()] == failed

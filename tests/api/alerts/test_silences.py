@@ -1,0 +1,69 @@
+"""Which silences are accepted, and which are in effect."""
+
+import pytest
+
+from tests.api.monitors.single_monitor import SYNC, ping_url
+from tests.support.alert_desk import AlertDesk
+from tests.support.build import DAY, HOUR, NOW
+from tocsin.domain.alerts.rules_and_silences import FOREVER
+from tocsin.domain.instant import format_instant
+
+QUIET, TOMORROW = "/api/v1/silences/quiet", format_instant(NOW + DAY)
+
+
+@pytest.mark.parametrize(
+    ("body", "field"),
+    [
+        ({"starts_at": TOMORROW, "ends_at": TOMORROW}, "ends_at"),
+        ({"recurring": {"every": "1d"}}, "duration"),
+        ({"duration": "1h"}, "duration"),
+        ({"recurring": {"at": TOMORROW}, "duration": "1h"}, "recurring.at"),
+    ],
+)
+async def test_a_silence_with_contradictory_times_is_refused(api, body, field):
+    assert [name for name, _ in await api.problems("PUT", QUIET, json=body)] == [field]
+
+
+@pytest.mark.parametrize("enabled", [True, False])
+async def test_only_an_enabled_silence_covers_an_incident(api, enabled):
+    await api.ask("PUT", QUIET, status=201, json={"enabled": enabled})
+    await AlertDesk(api.store).fail("sync")
+    shown = await api.get("/api/v1/incidents/1")
+    assert (shown["suppressed"], bool(shown["silences"])) == (enabled, enabled)
+
+
+async def test_ending_a_silence_that_is_over_does_not_extend_it(api):
+    await ping_url(api)
+    [silence] = (await api.client.post(f"{SYNC}/silence", json={"duration": "1h"})).json()["items"]
+    api.clock.now += DAY
+    ended = await api.ask("POST", f"/api/v1/silences/{silence['name']}/end")
+    assert ended.json()["ends_at"] == silence["ends_at"]
+
+
+async def test_a_quick_silence_takes_a_note_or_a_reason(api):
+    await ping_url(api)
+    body = {"duration": "1h", "note": "deploy", "reason": "outage"}
+    assert await api.problems("POST", f"{SYNC}/silence", json=body) == [("reason", "conflict")]
+
+
+async def test_a_large_policy_follows_a_deletion_and_an_edit_of_a_calendar(api):
+    async def ends():
+        policy = (await api.store.refresh_policies())["default"]
+        return {silence.name: silence.active_until(NOW + DAY) for silence in policy.silences}
+
+    desk, bank = AlertDesk(api.store), "/api/v1/calendars/bank"
+    for number in range(21):
+        await desk.rule(f"rule-{number}")
+    await desk.quiet("deploy")
+    await api.ask("PUT", bank, status=201, json={})
+    await api.ask(
+        "PUT",
+        QUIET,
+        status=201,
+        json={"recurring": {"cron": "0 0 * * *", "calendar": "bank"}, "duration": "1h"},
+    )
+    for _ in range(2):  # Only from the second reading on is the policy known to be large.
+        assert await ends() == {"deploy": FOREVER, "quiet": NOW + DAY + HOUR}
+    await api.ask("DELETE", "/api/v1/silences/deploy", status=204)
+    await api.ask("PUT", bank, json={"closed": ["2026-01-02"]})
+    assert await ends() == {"quiet": None}

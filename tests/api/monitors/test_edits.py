@@ -1,0 +1,53 @@
+"""Which edits, pauses and cancellations of a monitor are accepted."""
+
+import pytest
+
+from tests.api.access.callers import guarded
+from tests.api.monitors.single_monitor import SYNC, ping_url, wait_until
+from tests.support.build import DAY, HOUR, NOW
+from tests.support.monitors import monitor
+from tocsin.domain.instant import format_instant
+
+
+@pytest.mark.parametrize(
+    ("body", "field"),
+    [({"name": "other"}, "name"), ({"shortest_run": "1m", "longest_run": "1m"}, "shortest_run")],
+)
+async def test_a_contradictory_definition_is_refused(api, body, field):
+    assert [name for name, _ in await api.problems("PUT", SYNC, json=body)] == [field]
+    await ping_url(api, name="sync", shortest_run="59s", longest_run="1m")
+
+
+async def test_a_name_must_not_look_like_an_id(api):
+    assert await api.problems("POST", "/api/v1/monitors", json={"name": monitor().id}) == [
+        ("name", "pattern")
+    ]
+
+
+async def test_a_patch_merges_metadata(api):
+    await ping_url(api, metadata={"kept": 1, "gone": 2})
+    patched = await api.ask("PATCH", SYNC, json={"metadata": {"gone": None, "new": 3}})
+    assert patched.json()["metadata"] == {"kept": 1, "new": 3}
+
+
+async def test_a_pause_ends_at_the_last_future_time_that_was_given(api):
+    await ping_url(api)
+    for until, status in ((NOW + DAY, 200), (NOW + HOUR, 200), (NOW, 422)):
+        await api.ask("POST", f"{SYNC}/pause", status=status, json={"until": format_instant(until)})
+    assert (await wait_until(api, NOW + HOUR - 1))["health"] == "paused"
+    assert (await wait_until(api, NOW + HOUR))["health"] == "unknown"
+
+
+@pytest.mark.parametrize(
+    ("role", "status", "grace"), [("editor", 202, "2m"), ("operator", 409, "1m")]
+)
+async def test_only_an_editors_report_redefines_the_monitor_of_another_key(
+    store, role, status, grace
+):
+    async with guarded(store) as server:
+        for name, sent in (("first", "1m"), ("second", "2m")):
+            client = await server.of(name=name, role=role)
+            response = await client.post(
+                f"{SYNC}/reports", json={"status": "succeeded", "monitor": {"grace": sent}}
+            )
+        assert (response.status_code, (await server.api.get(SYNC))["grace"]) == (status, grace)

@@ -1,0 +1,123 @@
+"""Which message a channel needs next, and when its rate limits allow it."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.support.alerts import incident
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
+from tocsin.domain.alerts.channel_rate_limit import (
+    ChannelState,
+    MessageBatch,
+    next_batch,
+    release_channel,
+)
+from tocsin.domain.alerts.due_notifications import (
+    MessagePriority,
+    OutboxEntry,
+    build_notified_state,
+    schedule_notification,
+)
+from tocsin.domain.alerts.incident import Closing, Severity
+from tocsin.domain.alerts.incident_digest import summarize_incidents
+from tocsin.domain.alerts.incident_lifecycle import close_incident
+from tocsin.domain.alerts.incident_state import IncidentState
+from tocsin.domain.alerts.notification import NotificationType
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+
+OPEN = IncidentState(
+    id="1",
+    namespace="default",
+    number=1,
+    severity=Severity.CRITICAL,
+    cause=None,
+    opened_at=NOW,
+    updated_at=NOW,
+    joined_at=NOW,
+    subjects=1,
+    channels=("ops",),
+)
+RECOVERED = close_incident(OPEN, Closing.RECOVERED, NOW)
+ALERTED = build_notified_state(OPEN, NotificationType.OPENED, 1)
+ALERT, UPDATE = MessagePriority.ALERT, MessagePriority.UPDATE
+
+
+def schedule(state, now=NOW, **entry):
+    return schedule_notification(
+        state, OutboxEntry(incident_id="1", channel="ops", **entry), AlertPolicy(), now
+    )
+
+
+@pytest.mark.parametrize(
+    ("received", "age", "pending"),
+    [(None, DAY, "closed"), (None, DAY + 1, None), (ALERTED, DAY + 1, "closed")],
+)
+def test_only_a_channel_that_never_heard_of_an_incident_is_given_up_after_a_day(
+    received, age, pending
+):
+    assert (
+        schedule(RECOVERED, NOW + age, received=received, pending=NotificationType.OPENED).pending
+        == pending
+    )
+
+
+def test_a_short_failure_is_reported_even_if_recoveries_are_not():
+    assert (
+        schedule(replace(RECOVERED, notify_recovery=False), pending=NotificationType.OPENED).pending
+        == "closed"
+    )
+
+
+def test_an_incident_that_closes_without_a_message_leaves_its_digest():
+    entry = schedule(close_incident(OPEN, Closing.PAUSED, NOW), received=ALERTED, digest="storm")
+    assert (entry.pending, entry.digest, entry.received) == (None, None, None)
+
+
+@pytest.mark.parametrize(("subjects", "priority"), [(1, MessagePriority.REMINDER), (2, ALERT)])
+def test_a_reminder_with_new_subjects_is_as_urgent_as_an_alert(subjects, priority):
+    assert (
+        schedule(replace(OPEN, reminded_at=NOW, subjects=subjects), received=ALERTED).priority
+        is priority
+    )
+
+
+@pytest.mark.parametrize(
+    ("alerted_at", "due_at"), [(NOW - SECOND, NOW + 59 * SECOND), (NOW + HOUR, NOW)]
+)
+def test_new_subjects_wait_a_minute_unless_the_clock_was_set_back(alerted_at, due_at):
+    entry = schedule(replace(OPEN, subjects=2), received=ALERTED, alerted_at=alerted_at)
+    assert (entry.pending, entry.due_at) == ("grew", due_at)
+
+
+@pytest.mark.parametrize(
+    ("count", "duration", "digest"),
+    [(10, 0, False), (11, 0, True), (2, 6_000, False), (2, 6_001, True), (1, MINUTE, False)],
+)
+def test_a_backlog_of_over_ten_messages_or_twelve_seconds_is_merged(count, duration, digest):
+    assert next_batch(ChannelState(duration=duration), {ALERT: count}, NOW).digest is digest
+
+
+def test_a_digest_follows_the_last_one_after_fifteen_seconds():
+    singles = ((NOW - 30 * SECOND, False),) * 8
+    channel = ChannelState(recent=(*singles, (NOW - 20 * SECOND, True), (NOW, True)))
+    due, allowed = {ALERT: 11, UPDATE: 1}, NOW + 15 * SECOND + 1
+    assert next_batch(channel, due, NOW) == allowed
+    assert next_batch(channel, due, allowed) == MessageBatch(ALERT, digest=True)
+
+
+def test_a_service_can_block_its_channel_for_an_hour_at_most():
+    channel = ChannelState(recent=((NOW, False),))
+    assert release_channel(channel, NOW, error="429", retry_after=DAY).blocked_until == NOW + HOUR
+
+
+def test_a_digest_has_the_highest_severity_and_the_earliest_start():
+    incidents = incident(severity=Severity.WARNING, opened_at=1), incident(opened_at=2)
+    summary = summarize_incidents("storm", "default", incidents, NOW, listed=1)
+    assert (summary.severity, summary.opened_at, summary.down_count) == ("critical", 1, 2)
+
+
+@pytest.mark.parametrize(("closing", "more_down"), [(Closing.RECOVERED, 0), (Closing.BY_HAND, 1)])
+def test_a_digest_is_a_recovery_only_if_no_incident_was_closed_by_hand(closing, more_down):
+    incidents = [incident(closed_at=NOW, closing=why) for why in (Closing.RECOVERED, closing)]
+    summary = summarize_incidents("storm", "default", incidents, NOW, listed=1)
+    assert (summary.open, summary.closing, summary.more_down) == (False, closing, more_down)

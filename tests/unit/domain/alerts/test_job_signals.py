@@ -1,0 +1,52 @@
+"""What a finished or running execution reports under the limits of an alert rule."""
+
+import pytest
+
+from tests.support import build
+from tests.support.build import HOUR, MINUTE, NOW, SECOND
+from tocsin.domain.alerts.job_signals import failure_signal, late_or_slow_signal, overrun_signal
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule, RunLimits
+
+JOB = build.job("sync")
+LIMITS = RunLimits(late=MINUTE, longest=10 * SECOND)
+
+
+@pytest.mark.parametrize(
+    ("first", "last", "error"), [(60_000, 10_000, None), (5, 11_000, "it took 11s")]
+)
+def test_the_longest_run_is_judged_on_the_last_attempt(first, last, error):
+    attempts = (
+        build.failed_attempt(duration_ms=first),
+        build.attempt(2, started_at=NOW + HOUR, duration_ms=last),
+    )
+    signal = late_or_slow_signal(build.execution(JOB, attempts=attempts), LIMITS)
+    assert (signal and signal.error) == error
+
+
+@pytest.mark.parametrize(
+    ("delay", "took", "trouble"),
+    [(MINUTE, 5, None), (MINUTE + 1, 5, "late"), (HOUR, 10_001, "overrun")],
+)
+def test_a_success_is_late_beyond_the_limit_unless_it_was_also_too_slow(delay, took, trouble):
+    run = build.execution(JOB, attempts=(build.attempt(started_at=NOW + delay, duration_ms=took),))
+    signal = late_or_slow_signal(run, LIMITS)
+    assert (signal and signal.trouble) == trouble
+
+
+def test_a_failure_shows_its_last_attempt():
+    attempts = build.failed_attempt(error="busy"), build.failed_attempt(2, error="gone")
+    signal = failure_signal(
+        build.execution(JOB, attempts=attempts, finished_at=NOW + 9), count=1, since=NOW
+    )
+    assert (signal.error, signal.attempt, signal.at) == ("gone", 2, NOW + 9)
+
+
+def test_a_running_call_overruns_only_after_the_limit_of_its_rule():
+    policy = AlertPolicy(rules=(Rule(longest=HOUR),))
+    assert overrun_signal(JOB, NOW, policy, NOW + HOUR) is None
+    assert overrun_signal(JOB, NOW, policy, NOW + HOUR + 1).since == NOW + HOUR
+
+
+def test_the_limits_of_several_rules_are_the_strictest_of_each():
+    rules = Rule(late=1, longest=9), Rule(late=5, longest=2, skipped_percent=0), Rule()
+    assert RunLimits.from_rules(rules) == RunLimits(late=1, longest=2, has_skip_limit=True)

@@ -1,0 +1,191 @@
+"""What a check reports about a job, given its runs."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.support import build
+from tests.support.alerts import subject
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
+from tests.support.monitors import outage
+from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.job_deadlines import Allowance, LostPeriods, grace_after_outage
+from tocsin.domain.alerts.overdue_jobs import JobActivity, check_job
+from tocsin.domain.alerts.rules_and_silences import Rule
+from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
+from tocsin.domain.deferred.settings import Deferral
+from tocsin.domain.executions.model import Reason, State
+
+JOB = build.job("sync")
+LATER = NOW + DAY
+DOWN = subject(kind=SubjectKind.JOB, last_at=NOW)
+
+
+def check(now=LATER, **facts):
+    healthy = JobActivity(
+        job_id=JOB.id,
+        job=JOB,
+        rule=Rule(),
+        allowance=Allowance(spec=JOB.spec),
+        subject=None,
+        dismissed_at=0,
+        failures=0,
+        lost=None,
+        replaced=0,
+        unclaimed_due=None,
+        unfinished=(),
+        recent=(),
+    )
+    return check_job(replace(healthy, **facts), now)
+
+
+def ended(minute, state, **fields):
+    due = NOW + minute * MINUTE
+    return build.execution(JOB, due, state=state, finished_at=due + SECOND, **fields)
+
+
+def succeeded(minute):
+    return ended(
+        minute,
+        State.SUCCEEDED,
+        attempts=(build.attempt(started_at=NOW + minute * MINUTE, duration_ms=900),),
+    )
+
+
+def cancelled(minute):
+    return ended(minute, State.CANCELLED, reason=Reason.REQUESTED)
+
+
+@pytest.mark.parametrize(
+    ("reason", "count", "successes", "counted"),
+    [
+        (Reason.OVERLAP, 6, 0, None),
+        (Reason.OVERLAP, 7, 13, 7),
+        (Reason.OVERLAP, 7, 14, None),
+        (Reason.QUEUE_FULL, 99, 5, 15),
+        (Reason.REPLACED, 7, 0, 7),
+        (Reason.REQUESTED, 7, 0, None),
+    ],
+)
+def test_skips_alert_above_a_rules_share_of_the_last_twenty_fire_times(
+    reason, count, successes, counted
+):
+    runs = [succeeded(200 - number) for number in range(successes)]
+    runs.append(ended(0, State.SKIPPED, reason=reason, skipped_count=count))
+    signal = check(rule=Rule(name="busy", skipped_percent=30), scheduled=runs).signal
+    error = f"{counted} of the last 20 runs were skipped or replaced; the rule busy allows 30%"
+    assert (signal and signal.error) == (counted and error)
+
+
+def test_an_alert_about_skips_spans_from_the_oldest_to_the_newest():
+    runs = [ended(minute, State.SKIPPED, reason=Reason.OVERLAP) for minute in (2, 1)]
+    signal = check(rule=Rule(skipped_percent=5), scheduled=runs).signal
+    assert (signal.trouble, signal.since) == ("missed", NOW + MINUTE)
+    assert (signal.at, signal.execution_id) == (runs[0].finished_at, runs[0].id)
+
+
+@pytest.mark.parametrize(
+    ("facts", "expected"),
+    [
+        ({}, ("up", None)),
+        ({"failures": 1}, None),
+        ({"subject": replace(DOWN, last_at=NOW + HOUR)}, None),
+        ({"rule": Rule(longest=800)}, ("down", "overrun")),
+    ],
+)
+def test_a_recovery_needs_a_flawless_success_after_the_problem(facts, expected):
+    signal = check(**{"subject": DOWN, "recent": [succeeded(1)], **facts}).signal
+    assert (signal and (signal.sign, signal.trouble)) == expected
+
+
+def test_a_recovery_waits_for_the_run_that_the_alert_is_about():
+    run = build.execution(JOB)
+    down = replace(DOWN, execution_id=run.id)
+    assert (
+        check(NOW + 2 * MINUTE, subject=down, recent=[succeeded(1)], unfinished=[run]).signal
+        is None
+    )
+
+
+@pytest.mark.parametrize(
+    ("recent", "dismissed_at", "remains"),
+    [
+        ([succeeded(2), cancelled(1), cancelled(0)], 0, False),
+        ([cancelled(2), succeeded(1), cancelled(0)], 0, True),
+        ([cancelled(0)], NOW + MINUTE, True),
+        ([cancelled(0)], LATER, False),
+    ],
+)
+def test_lost_periods_remain_until_all_are_made_up_for_or_dismissed(recent, dismissed_at, remains):
+    verdict = check(
+        lost=LostPeriods(due=NOW, ended_at=NOW), recent=recent, dismissed_at=dismissed_at
+    )
+    assert (verdict.lost is not None, verdict.signal is not None) == (remains, remains)
+
+
+def test_one_running_run_gives_a_lost_period_the_longest_run_of_the_rule():
+    now = NOW + HOUR
+    runs = [build.execution(JOB, now, state=State.CLAIMED), build.triggered(JOB, now)]
+    facts = {
+        "lost": LostPeriods(due=NOW, ended_at=NOW),
+        "allowance": Allowance(spec=JOB.spec, longest_run=DAY),
+    }
+    assert check(now, unfinished=runs, **facts).signal is None
+    assert check(now, unfinished=runs[1:], **facts).signal.trouble == "missed"
+
+
+def test_a_deadline_that_passed_before_a_manual_close_is_not_reported_again():
+    runs = [build.execution(JOB)]
+    deadline = check(unfinished=runs).signal.at
+    assert check(unfinished=runs, dismissed_at=deadline).signal is None
+    assert check(unfinished=runs, dismissed_at=deadline - 1).signal.trouble == "missed"
+
+
+@pytest.mark.parametrize(
+    ("fields", "error"),
+    [
+        ({}, "no node has started the run"),
+        ({"state": State.CLAIMED, "owner": "inc-a"}, None),
+        ({"attempts": (build.failed_attempt(started_at=NOW + 10 * SECOND),)}, None),
+        (
+            {"attempts": (build.failed_attempt(started_at=NOW + 11 * SECOND),)},
+            "it started 11s late",
+        ),
+    ],
+)
+def test_an_unfinished_run_is_late_by_its_first_start(fields, error):
+    signal = check(
+        NOW + MINUTE, rule=Rule(late=10 * SECOND), unfinished=[build.execution(JOB, **fields)]
+    ).signal
+    assert (signal and signal.error) == error
+
+
+@pytest.mark.parametrize(
+    ("phase", "error"),
+    [(Phase.WAITING, "waiting for a worker"), (Phase.RUNNING, "it started 20s late")],
+)
+def test_a_deferred_run_starts_when_its_worker_does(phase, error):
+    run = build.execution(JOB)
+    attempt = DeferredAttempt(
+        execution_id=run.id,
+        number=1,
+        namespace="default",
+        job_id=JOB.id,
+        deferral=Deferral(),
+        phase=phase,
+        node="a",
+        started_at=NOW + 20 * SECOND,
+        start_by=LATER,
+        review_at=LATER,
+    )
+    verdict = check(
+        NOW + MINUTE, rule=Rule(late=10 * SECOND), unfinished=[run], attempts={run.id: attempt}
+    )
+    assert (verdict.signal.trouble, verdict.signal.error) == ("late", error)
+
+
+@pytest.mark.parametrize(
+    ("uptime", "grace"), [(5 * MINUTE - 1, 30 * SECOND), (5 * MINUTE, 5 * MINUTE)]
+)
+def test_an_outage_soon_after_another_postpones_deadlines_only_briefly(uptime, grace):
+    assert grace_after_outage(outage(NOW + uptime, LATER), outage(NOW - HOUR, NOW)) == grace
