@@ -125,3 +125,34 @@ def test_an_outage_keeps_the_value_for_a_time_and_the_last_value_until_a_deletio
         assert secret.last_value is None
 
     play(story)
+
+
+def test_a_new_secret_is_read_at_once_and_the_others_keep_their_values():
+    async def story():
+        source = Source(app={"key": "value"})
+        await asyncio.sleep(1)
+        source.paths["new"] = {"key": "other"}
+        sources = {
+            ("n", f"{path}.key"): SecretSource.parse(f"vault:kv/data/{path}#key")
+            for path in source.paths
+        }
+        source.secrets.track(sources)
+        assert source.value("app.key") == "value"
+        assert source.secrets.is_loading(sources)
+        await asyncio.sleep(1)
+        assert (source.value("new.key"), source.reads) == ("other", ["app", "new"])
+
+    play(story)
+
+
+def test_a_removed_field_has_no_value_until_it_is_back():
+    async def story():
+        source = Source(app={"key": "value"})
+        secret = source.secrets.secrets["n", "app.key"]
+        await asyncio.sleep(1)
+        for fields, error in (({}, "the secret has no field key"), ({"key": "back"}, None)):
+            source.paths["app"] = fields
+            await asyncio.sleep(61)
+            assert (secret.value, secret.error) == (fields.get("key"), error)
+
+    play(story)

@@ -357,3 +357,37 @@ async def test_a_token_with_several_namespaces_must_name_one_to_write(send):
             "namespace"
         ]
         assert (await create("?namespace=shop", **claims)).status_code == 201
+
+
+@pytest.mark.parametrize(
+    ("claims", "status"),
+    [
+        ({"sub": "a" * 255}, 200),
+        ({"sub": "a" * 256}, 401),
+        ({"sub": "a\0b"}, 401),
+        ({"sub": None}, 401),
+        ({"exp": None}, 401),
+        ({"exp": 1}, 401),
+        ({"iss": [MAIN]}, 401),
+        ({"aud": ["other", "a"]}, 200),
+    ],
+)
+async def test_a_token_needs_a_subject_an_expiry_an_issuer_and_an_audience(send, claims, status):
+    assert (await send(sign(groups="shop", **claims))).status_code == status
+
+
+async def test_a_route_for_all_namespaces_takes_only_the_role_in_all_of_them(send):
+    lead, path = {"realm": {"roles": ["lead"]}}, "/api/v1/sessions:end"
+    for token in (sign(**lead), sign(groups="staff", **lead)):
+        assert (await send(token, f"{path}?namespace=shop", {"user": "kim"})).status_code == 403
+    assert (await send(sign(groups="staff", **lead), "/api/v1/cluster?namespace=shop")).is_success
+    root = sign(email="root@example.com", email_verified=True)
+    assert (await send(root, path, {"user": "kim"})).status_code == 200
+
+
+def test_a_rule_about_groups_at_google_is_reported():
+    with capture_logs() as logged:
+        configure(
+            oidc_issuer="https://accounts.google.com", oidc_roles="viewer@*:hd=a.com && groups=b"
+        )
+    assert [entry["reason"] for entry in logged] == ["Google sends no groups; use hd or email"]

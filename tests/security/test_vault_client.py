@@ -3,6 +3,7 @@
 import ssl
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from types import SimpleNamespace
 
 import pytest
 import trustme
@@ -10,6 +11,7 @@ import trustme
 from tests.support.service import Answer, answering
 from tests.support.vault import running_vault
 from tocsin.services.secrets import hashicorp_vault
+from tocsin.services.secrets.external import ExternalSecrets
 from tocsin.services.secrets.external_readers import SourceError, SourceOutage
 
 SECRET = {"data": {"ttl": 0, "metadata": {}, "data": {"key": "value"}}}
@@ -132,3 +134,70 @@ def test_the_authorities_of_the_environment_are_trusted(tmp_path, monkeypatch, v
                 reader(url).read(PATH, ())
         finally:
             server.shutdown()
+
+
+@pytest.fixture
+def clock(monkeypatch):
+    clock = SimpleNamespace(seconds=0, monotonic=lambda: clock.seconds)
+    monkeypatch.setattr(hashicorp_vault, "time", clock)
+    return clock
+
+
+def lease(seconds):
+    return Answer(200, {"auth": {"client_token": "issued", "lease_duration": seconds}})
+
+
+def rejection(status):
+    return Answer(status, {"errors": ["invalid old-id"]}, {"Content-Type": "application/json"})
+
+
+def test_a_token_is_renewed_at_half_its_life_and_replaced_once_that_shrinks(clock):
+    login, renewal = "/v1/auth/ci/login", "/v1/auth/token/renew-self"
+    with answering(lambda _: lease(100 if clock.seconds < 100 else 99)) as server:
+        client = reader(server.url, method="approle", mount="ci", namespace="team")
+        for seconds, paths in ((0, [login]), (49, []), (50, [renewal]), (100, [renewal, login])):
+            clock.seconds = seconds
+            server.asked.clear()
+            client.renew_login()
+            assert [asked.path for asked in server.asked] == paths
+        assert server.asked[0].headers["x-vault-namespace"] == "team"
+
+
+@pytest.mark.parametrize(
+    ("method", "status", "seconds", "secret", "is_repeated"),
+    [
+        ("approle", 400, 86_400, "old-id", False),
+        ("approle", 400, 0, "new-id", True),
+        ("approle", 400, 0, "", False),
+        ("approle", 400, 0, "two\nlines", False),
+        ("approle", 403, 299, "old-id", False),
+        ("approle", 403, 300, "old-id", True),
+        ("kubernetes", 400, 60, "old-id", True),
+    ],
+)
+async def test_a_rejected_login_is_repeated_only_if_that_cannot_lock_the_role(
+    clock, tmp_path, method, status, seconds, secret, is_repeated
+):
+    file = tmp_path / "id"
+    file.write_text("old-id")
+    with answering(lambda _: lease(100)) as server:
+        server.first.append(rejection(status))
+        secrets = ExternalSecrets(
+            readers={"vault": reader(server.url, method=method, secret_file=file)}
+        )
+        await secrets.renew_logins()
+        assert "invalid ***" in secrets.login_errors["vault"]
+        clock.seconds = seconds
+        file.write_text(secret)
+        await secrets.renew_logins()
+        assert (len(server.asked), bool(secrets.login_errors)) == (1 + is_repeated, not is_repeated)
+
+
+def test_fields_become_text_and_must_come_from_a_versioned_engine():
+    data = {"ttl": 0, "metadata": {}, "data": {"list": ["a", True], "unset": None}}
+    with answering(lambda _: Answer(200, {"data": data})) as server:
+        client = reader(server.url)
+        assert client.read(PATH, ()) == {"list": '["a", true]'}
+        del data["metadata"]
+        with pytest.raises(SourceError, match="KV version 2"):
+            client.read(PATH, ())

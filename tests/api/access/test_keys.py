@@ -11,13 +11,19 @@ import pytest
 
 from tests.api.access.callers import ADMIN, Guarded, guarded
 from tests.api.harness import JOB, JOBS, KEYS
+from tests.support.access import build_key
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
 from tests.support.stores import InMemory
 from tocsin.api.auth.failure_limiter import FREE_FAILURES, REFILL_INTERVAL
 from tocsin.domain.access.keys import Rate, secret_hash
-from tocsin.domain.access.permissions import Action, Grant, Role
+from tocsin.domain.access.permissions import UNLIMITED, Action, Grant, Role
+from tocsin.domain.errors import Forbidden, InvalidInput
 from tocsin.domain.instant import format_instant
 from tocsin.services.access.authentication import CACHE_TTL
+from tocsin.services.access.keys import KeyService
+from tocsin.services.access.retired_keys import is_key_retired
+from tocsin.services.common.ids import Uuid7
+from tocsin.services.common.scope import CallerScope
 from tocsin.store.port import Store
 
 UNKNOWN = "tcs_zzzzzzzz_" + "z" * 43
@@ -244,6 +250,71 @@ def _grant(fields: dict[str, Any]) -> Grant:
     )
 
 
+def key_service(store):
+    return KeyService(store=store, now=lambda: NOW, new_id=Uuid7(lambda: NOW), rate=SERVER)
+
+
+async def as_admin(store, limits):
+    """Return the service as it acts for a new admin key with some limits."""
+    keys = key_service(store)
+    key = (await keys.create({"name": "maker", **GRANTS[0], **limits})).key
+    return keys.with_scope(CallerScope(grant=key.grant, key=key))
+
+
+async def is_allowed(action):
+    try:
+        await action
+    except Forbidden:
+        return False
+    return True
+
+
+@pytest.mark.parametrize(
+    ("own", "other", "allowed"),
+    [
+        ({"expires_in": "1h"}, {"expires_in": "1h"}, True),
+        ({"expires_in": "1h"}, {"expires_in": "61m"}, False),
+        ({"expires_in": "2h"}, {"expires_in": "1h"}, True),
+        ({"expires_in": "1h"}, {"expires_in": "1h", "rate_limit": "off"}, True),
+        ({"rate_limit": "60/minute"}, {"rate_limit": "60/minute"}, True),
+        ({"rate_limit": "60/minute"}, {"rate_limit": "1/second"}, True),
+        ({"rate_limit": "60/minute"}, {"rate_limit": "2/second"}, False),
+        ({"rate_limit": "60/minute"}, {"rate_limit": "61/hour"}, False),
+        ({"rate_limit": "60/minute"}, {"rate_limit": "off"}, False),
+        ({"rate_limit": "1/second"}, {"rate_limit": "60/minute"}, False),
+        ({"rate_limit": "200/minute"}, {"rate_limit": "200/minute"}, True),
+        ({"rate_limit": "off"}, {"rate_limit": "200/minute"}, True),
+        ({"rate_limit": "off"}, {"rate_limit": "off"}, True),
+        ({"namespace": "default"}, {"rate_limit": "100/minute"}, True),
+        ({"namespace": "default"}, {"rate_limit": "101/minute"}, False),
+        ({"actions": ["admin", "read"]}, {"rate_limit": "off"}, False),
+    ],
+)
+async def test_a_key_gets_no_secret_with_a_longer_life_or_a_higher_rate(store, own, other, allowed):
+    keys, body = await as_admin(store, own), {"name": "child", "role": "viewer", **other}
+    existing = await key_service(store).create(body)
+    assert await is_allowed(keys.create(body)) is allowed
+    assert await is_allowed(keys.rotate(existing.key.id, {})) is allowed
+
+
+@pytest.mark.parametrize(
+    ("own", "inherited", "may_rotate"),
+    [
+        ({"expires_in": "1h"}, (NOW + HOUR, None), False),
+        ({"rate_limit": "60/minute"}, (None, "60/minute"), False),
+        ({"rate_limit": "200/minute"}, (None, "200/minute"), True),
+        ({"rate_limit": "off"}, (None, "off"), True),
+    ],
+)
+async def test_only_a_new_key_without_limits_inherits_the_callers(
+    store, own, inherited, may_rotate
+):
+    keys, body = await as_admin(store, own), {"name": "child", "role": "viewer"}
+    new, existing = await keys.create(body), await key_service(store).create(body)
+    assert (new.key.expires_at, new.key.rate_limit) == inherited
+    assert await is_allowed(keys.rotate(existing.key.id, {})) is may_rotate
+
+
 async def test_a_key_that_expires_can_still_revoke_one_that_does_not(api: Guarded) -> None:
     """To end a key gives nobody anything, and is urgent."""
     stolen = await api.make(role="admin", namespace="*")
@@ -412,6 +483,54 @@ async def test_the_last_admin_cannot_lock_everybody_out(api: Guarded) -> None:
     other = api.client((await api.make(role="admin", namespace="*"))["key"])
     assert (await other.delete(f"{KEYS}/{first['id']}")).status_code == 204
     assert not await works(api.client(ADMIN))
+
+
+async def test_a_key_with_a_date_of_expiry_ends_then(api):
+    latest = format_instant(NOW + 3_650 * DAY)
+    assert (await api.make(expires_at=latest))["expires_at"] == latest
+
+
+async def test_an_expired_admin_key_can_be_revoked_without_another_admin(store):
+    key = build_key(grant=UNLIMITED, expires_at=NOW)
+    await store.add_key(key)
+    await key_service(store).revoke(key.id)
+    assert (await store.get_key(key.id)).revoked_at == NOW
+
+
+async def test_the_watchers_key_does_not_prevent_the_first_admin_key(store):
+    await key_service(store).ensure_watcher_key(UNKNOWN)
+    assert await key_service(store).create_first_admin(None) is not None
+
+
+async def test_a_recovery_key_is_a_full_admin_and_is_audited(api):
+    keys = api.api.context.services.keys
+    with pytest.raises(InvalidInput):
+        await keys.create_recovery_key("")
+    made = await keys.create_recovery_key("rescue")
+    assert made.key.is_permanent_admin
+    assert await works(api.client(made.secret))
+    [entry] = (await api.api.get("/api/v1/audit", action="key.recover"))["items"]
+    assert entry["subject"]["name"] == "rescue"
+
+
+@pytest.mark.parametrize(
+    ("keys", "retired"),
+    [
+        ([], False),
+        ([("shop", NOW)], True),
+        ([("*", NOW)], True),
+        ([("other", NOW)], False),
+        ([("shop", NOW), ("shop", None)], False),
+        ([("shop", NOW), ("other", None)], True),
+    ],
+)
+async def test_a_name_is_retired_once_all_its_keys_for_the_namespace_have_ended(
+    store, keys, retired
+):
+    for namespace, expires_at in keys:
+        key = build_key(grant=Grant(role=Role.EDITOR, namespace=namespace), expires_at=expires_at)
+        await store.add_key(replace(key, name="ci"))
+    assert await is_key_retired(store, "shop", "ci", NOW) is retired
 
 
 # --- use ----------------------------------------------------------------------------------------

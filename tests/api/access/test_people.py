@@ -301,3 +301,38 @@ async def test_during_an_upgrade_nobody_is_stored_but_a_leaver_can_be_removed(si
     removal = (await site.admin.delete(f"{PEOPLE}/leaver")).json()
     assert [key["name"] for key in removal["keys"]] == ["old"]
     assert not await is_signed_in(browser)
+
+
+async def test_only_active_keys_are_reported_as_left_behind(site):
+    browser = await site.join(EMAIL, "admin", "*")
+    await make_key(browser, "lasting")
+    await make_key(browser, "expired", expires_in="1s")
+    site.api.clock.now += 1_000
+    services = site.api.context.services
+    removal = await services.people.remove(EMAIL, revoke_keys=False)
+    assert [key.name for key in removal.kept] == ["lasting"]
+    ended = (await site.admin.post(END, json={"user": EMAIL.upper()})).text
+    assert ("lasting" in ended, "expired" in ended) == (True, False)
+
+
+async def test_a_person_is_signed_out_by_the_name_of_an_earlier_session(site):
+    browsers = [await site.single_sign_on("kim", "shop", name=name) for name in ("Old", "New")]
+    await site.admin.post(END, json={"user": "old"})
+    assert [await is_signed_in(browser) for browser in browsers] == [False, False]
+
+
+async def test_somebody_whose_rule_is_removed_loses_session_and_links_and_can_be_invited(
+    site, store
+):
+    lead = await site.single_sign_on("lead", "shop", email=EMAIL, email_verified=True)
+    link = await site.invite("new@example.com", "viewer", "shop", by=lead)
+    async with site_on(store, "admin@*:groups=root") as restarted:
+        restarted.api.clock.now += 1
+        assert not await is_signed_in(restarted.server.client(Cookie=lead.headers["Cookie"]))
+        assert (await restarted.use(link)).is_client_error
+        assert (await restarted.invite()).status_code == 201
+
+
+async def test_a_key_has_no_password_to_change(site):
+    body = {"current_password": PHRASE, "password": OTHER_PHRASE}
+    assert (await site.admin.post(f"{PASSWORD}/change", json=body)).json()["code"] == "no_password"

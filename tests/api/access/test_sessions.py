@@ -237,3 +237,12 @@ async def test_signing_in_and_out_is_in_the_audit_log_without_the_token(api: Gua
         "session.create",
     ]
     assert token not in answer.text
+
+
+async def test_the_public_url_is_an_own_origin_whatever_host_a_proxy_sends(store):
+    async with guarded(store, public_url="https://cron.example.com") as server:
+        for origin, allowed in (("https://cron.example.com", True), ("https://example.com", False)):
+            response = await server.client(Origin=origin).post(
+                "/api/v1/session", json={"key": ADMIN}
+            )
+            assert response.is_success is allowed

@@ -193,3 +193,12 @@ async def test_cancelling_the_run_that_excuses_a_miss_needs_the_standbys_that_wa
     assert_refused(await team.post("monitors/feed/cancel"))
     await team.api.ask("POST", f"{API}/monitors/feed/cancel")
     assert await team.go("12T02:11") == ["hidden"]
+
+
+async def test_a_trigger_does_not_need_a_scheduled_child_that_is_not_waiting(team):
+    await team.job("build", **ETL)
+    await team.job("other")
+    await team.job("hidden", "0 1 * * *", after=["build"])
+    await team.job("hidden-follower", after=["other", "build"])
+    for action in ("trigger", "hook"):
+        assert (await team.post(f"jobs/build/{action}")).is_success

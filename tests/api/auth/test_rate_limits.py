@@ -353,3 +353,7 @@ async def test_redis_by_tls_is_verified(tmp_path: Path) -> None:
     for rates in (trusting, strange):
         await rates.close()
     server.close()
+
+
+def test_the_lowest_rate_is_one_request():
+    assert parse_rate("1/hour").amount == 1

@@ -43,3 +43,15 @@ async def test_unused_expired_and_revoked_keys_are_not_accepted(scraper, reason)
     scraper.store.find_key.side_effect = StoreUnavailable("down")
     with pytest.raises(StoreUnavailable):
         await scraper.sign_in.authenticate_with_fallback("secret")
+
+
+async def test_a_key_that_is_revoked_during_its_lookup_is_not_cached(scraper):
+    def find_and_revoke(_):
+        scraper.sign_in.clear_cache()
+        return scraper.store.find_key.return_value
+
+    scraper.store.find_key.side_effect = find_and_revoke
+    await scraper.sign_in.authenticate_with_fallback("secret")
+    scraper.store.find_key.side_effect = StoreUnavailable("down")
+    with pytest.raises(StoreUnavailable):
+        await scraper.sign_in.authenticate_with_fallback("secret")

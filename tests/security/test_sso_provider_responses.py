@@ -1,0 +1,173 @@
+"""Sign-ins and cached keys when a provider's responses disagree, fail or change."""
+
+from types import SimpleNamespace
+from urllib.parse import parse_qsl, urlsplit
+
+import pytest
+from joserfc import jwt
+from joserfc.jwk import ECKey
+
+from tests.support.build import HOUR, NOW
+from tests.support.service import Answer, answering
+from tests.support.stores import InMemory
+from tocsin.domain.access.sso_users import Identity
+from tocsin.node.settings import Settings
+from tocsin.node.sso import make_sso
+from tocsin.services.access.authentication import SignInService
+from tocsin.services.access.sso_errors import InvalidToken, NoRole, ProviderUnavailable
+from tocsin.services.common.ids import Uuid7
+
+RULES = "viewer@shop:groups=shop, admin@shop:groups=shop && title=lead"
+SECONDS = NOW // 1_000
+
+
+class Provider:
+    """A scripted provider, and the single sign-on that uses it."""
+
+    def __init__(self, service, store):
+        url, self.asked, self.elapsed = service.url, service.asked, 0
+        self.claims = {"iss": url, "aud": "tocsin", "sub": "kim", "exp": SECONDS, "groups": "shop"}
+        self.metadata = {"issuer": url, "jwks_uri": f"{url}/keys"} | {
+            f"{name}_endpoint": f"{url}/{name}" for name in ("authorization", "token", "userinfo")
+        }
+        self.answers = {"/.well-known/openid-configuration": Answer(200, self.metadata)}
+        self.rotate()
+        clock = SimpleNamespace(now=lambda: NOW, monotonic=lambda: self.elapsed)
+        sessions = SignInService(store=store, now=clock.now, new_id=Uuid7(clock.now), lifetime=HOUR)
+        settings = Settings(
+            public_url="https://tocsin.test",
+            oidc_issuer=url,
+            oidc_client_id="tocsin",
+            oidc_client_secret="secret",
+            oidc_audience="tocsin",
+            oidc_roles=RULES,
+        )
+        self.sso = make_sso(settings, sessions, clock)
+
+    def rotate(self):
+        self.key = ECKey.generate_key(auto_kid=True)
+        self.answers["/keys"] = Answer(
+            200, {"keys": [{"kty": "new"}, self.key.as_dict(private=False)]}
+        )
+
+    def sign(self, **claims):
+        return jwt.encode({"alg": "ES256", "kid": self.key.kid}, self.claims | claims, self.key)
+
+    async def sign_in(self, **claims):
+        """Return the identity in the new session."""
+        url, state, verifier = await self.sso.begin_sign_in()
+        nonce = dict(parse_qsl(urlsplit(url).query))["nonce"]
+        self.answers.setdefault(
+            "/token", Answer(200, {"id_token": self.sign(**{"nonce": nonce} | claims)})
+        )
+        token = await self.sso.complete_sign_in(
+            code="c", state=state, verifier=verifier, address=""
+        )
+        _, session = await self.sso.sessions.authenticate_session(token)
+        return Identity.decode(session.identity)
+
+
+@pytest.fixture
+async def provider(monkeypatch):
+    monkeypatch.setenv("no_proxy", "*")
+    store = InMemory()
+    with answering(lambda asked: made.answers.get(asked.path, Answer(503, {}))) as service:
+        made = Provider(service, store)
+        yield made
+    await store.close()
+
+
+@pytest.mark.parametrize(
+    ("userinfo", "role"),
+    [
+        (Answer(200, {"sub": "kim", "title": "lead"}), "admin"),
+        (Answer(200, {"sub": "another", "title": "lead"}), "viewer"),
+        (Answer(503, {"sub": "kim", "title": "lead"}), "viewer"),
+    ],
+)
+async def test_userinfo_adds_claims_only_for_the_same_subject(provider, userinfo, role):
+    provider.answers["/userinfo"] = userinfo
+    assert provider.sso.user_from_session(await provider.sign_in()).roles == {"shop": role}
+
+
+async def test_a_verified_address_is_preferred(provider):
+    provider.answers["/userinfo"] = Answer(
+        200, {"sub": "kim", "email": "kim@a.test", "email_verified": True}
+    )
+    identity = await provider.sign_in(email="boss@a.test", email_verified=False)
+    assert (identity.name, identity.email, identity.email_verified) == (
+        "kim@a.test",
+        "kim@a.test",
+        True,
+    )
+
+
+@pytest.mark.parametrize(
+    ("claims", "answers", "error", "reason"),
+    [
+        ({"nonce": "another"}, {}, InvalidToken, "nonce"),
+        ({"azp": "another"}, {}, InvalidToken, "azp"),
+        ({}, {"/token": Answer(400, {"error": "invalid_grant"})}, InvalidToken, "was used"),
+        ({}, {"/keys": Answer(200, {"keys": []})}, ProviderUnavailable, "no usable"),
+        ({"groups": []}, {}, ProviderUnavailable, "userinfo returned 503"),
+        (
+            {"groups": [], "hasgroups": True},
+            {"/userinfo": Answer(200, {"sub": "kim"})},
+            NoRole,
+            "omitted",
+        ),
+    ],
+)
+async def test_a_failed_sign_in_names_its_cause(provider, claims, answers, error, reason):
+    provider.answers |= answers
+    with pytest.raises(error, match=reason):
+        await provider.sign_in(**claims)
+
+
+async def test_the_state_of_another_sign_in_is_refused(provider):
+    (_, state, _), (_, _, verifier) = [await provider.sso.begin_sign_in() for _ in range(2)]
+    with pytest.raises(InvalidToken, match="elsewhere"):
+        await provider.sso.complete_sign_in(code="c", state=state, verifier=verifier, address="")
+
+
+async def test_metadata_of_another_issuer_is_refused(provider):
+    provider.metadata["issuer"] += "/other"
+    with pytest.raises(ProviderUnavailable, match="is configured"):
+        await provider.sso.begin_sign_in()
+
+
+@pytest.mark.parametrize(("methods", "in_body"), [(None, False), (["client_secret_post"], True)])
+async def test_the_client_secret_is_sent_as_the_provider_supports(provider, methods, in_body):
+    provider.metadata["token_endpoint_auth_methods_supported"] = methods
+    await provider.sign_in()
+    [request] = [asked for asked in provider.asked if asked.path == "/token"]
+    assert (b"client_secret=secret" in request.raw) is in_body
+    assert ("authorization" in request.headers) is not in_body
+
+
+async def test_clocks_may_differ_by_a_minute(provider):
+    assert await provider.sso.user_from_jwt(provider.sign(exp=SECONDS - 59))
+    with pytest.raises(InvalidToken, match="expired"):
+        await provider.sso.user_from_jwt(provider.sign(exp=SECONDS - 61))
+
+
+async def test_a_new_key_is_accepted_at_once_and_a_removed_one_for_five_minutes(provider):
+    await provider.sso.user_from_jwt(provider.sign())
+    provider.rotate()
+    provider.elapsed, token = 10, provider.sign()
+    assert await provider.sso.user_from_jwt(token)
+    provider.rotate()
+    for elapsed, is_fresh in ((309, False), (310, True)):
+        provider.elapsed = elapsed
+        [key] = await provider.sso.provider.keys()
+        assert (key.kid == provider.key.kid) is is_fresh
+
+
+async def test_keys_outlast_an_outage_of_less_than_a_day(provider):
+    await provider.sso.user_from_jwt(provider.sign())
+    provider.answers.clear()
+    provider.elapsed = 86_390
+    assert await provider.sso.user_from_jwt(provider.sign())
+    provider.elapsed = 86_400
+    with pytest.raises(ProviderUnavailable):
+        await provider.sso.user_from_jwt(provider.sign())
