@@ -2,6 +2,9 @@
 
 import pytest
 
+from tests.support.build import NOW
+from tocsin.services.calendars.definitions import read_calendar
+
 OFFICE = "/api/v1/calendars/office"
 
 
@@ -140,3 +143,15 @@ async def test_a_probable_mistake_warns_when_it_is_made(api, definition, words):
 )
 async def test_a_complete_calendar_has_no_warning(api, definition):
     assert (await rehearse(api, **definition))["warnings"] == []
+
+
+def test_a_file_may_have_only_working_days():
+    text = icalendar(event("0220", "Work", "X-APPLE-SPECIAL-DAY:ALTERNATE-WORKDAY"))
+    assert [days.name for days in read_calendar({"import_text": text}, now=NOW).open] == ["Work"]
+
+
+@pytest.mark.parametrize(("last", "status"), [("2028-01-05", 201), ("2028-01-06", 422)])
+async def test_366_days_in_a_row_can_be_closed(api, last, status):
+    await api.ask(
+        "PUT", OFFICE, status=status, json={"closed": ["2027-01-05", f"2027-01-06..{last}"]}
+    )

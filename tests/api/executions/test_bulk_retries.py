@@ -222,3 +222,26 @@ async def test_an_invalid_field_is_named(api: Api, body: Any, problem: tuple[str
 
 async def test_an_unknown_job_returns_404(api: Api) -> None:
     await api.ask("POST", RETRIES, status=404, json={**ALL, "job": "nobody"})
+
+
+async def test_only_the_triggered_runs_that_a_pause_dropped_are_owed(api):
+    for name in ("scheduled", "triggered", "cancelled"):
+        await api.create(name=name, schedule={"every": "1m"} if name == "scheduled" else None)
+    api.clock.now += MINUTE
+    await api.run(ok=False)
+    for name in ("triggered", "cancelled"):
+        run = (await api.ask("POST", f"{JOBS}/{name}/trigger", status=202)).json()
+    await api.ask("POST", f"{EXECUTIONS}/{run['id']}/cancel")
+    for name in ("scheduled", "triggered"):
+        for action in ("pause", "resume"):
+            await api.ask("POST", f"{JOBS}/{name}/{action}")
+    await retry(api, paused=True)
+    assert await waiting(api) == ["triggered"]
+
+
+@pytest.mark.parametrize(("limit", "more"), [(1, True), (2, False)])
+async def test_more_is_reported_only_beyond_the_limit(api, monkeypatch, limit, more):
+    monkeypatch.setattr("tocsin.services.executions.retry_scheduler.MAX_RETRIED", limit)
+    await fail(api, "import", 2)
+    result = await retry(api, dry_run=True)
+    assert (result["found"], result["more"]) == (limit, more)

@@ -441,3 +441,13 @@ async def test_a_workers_error_text_does_not_decide_whether_it_started(quick):
     await quick.finish("cancelled", error="cancelled before it started the upload")
     found = await quick.get(execution)
     assert (found["state"], found["started_at"] is not None) == ("cancelled", True)
+
+
+async def test_a_split_character_is_joined_without_a_master_key_and_a_gap_is_kept(store):
+    async with serving(store, master_key=False) as api:
+        lab = Lab(api)
+        await lab.create(BEATING)
+        execution = await lab.trigger()
+        for offset, byte in enumerate("é".encode(), 5):
+            await lab.report("output", params={"offset": offset}, content=bytes([byte]))
+        assert await lab.output(execution) == "<5>é"

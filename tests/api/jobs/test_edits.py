@@ -397,3 +397,22 @@ class TestTimers:
         await api.ask("POST", f"{REPORT}/cancel")
         job = (await api.ask("PUT", REPORT, json={**JOB, "description": "back"})).json()
         assert job["status"] == "active"
+
+
+async def test_a_parent_is_given_once_and_is_not_deleted(api):
+    first, _, gone = [await api.create(name=name) for name in ("a", "b", "gone")]
+    await api.client.delete(f"{JOBS}/gone")
+    for last in (first, gone):
+        [(field, _)] = await api.problems(
+            "POST", JOBS, json=JOB | {"after": ["a", "b", last["id"]]}
+        )
+        assert field == "after.2"
+
+
+async def test_a_standby_needs_a_schedule_if_its_first_parent_has_none(api):
+    await api.create(name="manual", schedule=None)
+    await api.ask(
+        "PUT", "/api/v1/monitors/feed", status=201, json={"schedule": {"cron": "0 2 * * *"}}
+    )
+    standby = JOB | {"schedule": None, "after": ["manual", {"monitor": "feed", "on": "missed"}]}
+    assert await api.problems("POST", JOBS, json=standby) == [("schedule", "required")]

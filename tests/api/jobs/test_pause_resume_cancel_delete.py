@@ -218,3 +218,14 @@ class TestDelete:
         await api.ask("DELETE", REPORT, status=204)
         answer = await api.ask("POST", f"{EXECUTIONS}/{run.id}/retry", status=404)
         assert "deleted" in answer.json()["detail"]
+
+
+async def test_a_prolonged_pause_keeps_its_note_and_a_new_one_has_none(api):
+    await api.create(name="job")
+    jobs = api.context.services.jobs
+    await jobs.with_note("new disks").pause("job", until=NOW + HOUR)
+    await jobs.pause("job")
+    assert (await jobs.find_pause("job")).note == "new disks"
+    await jobs.resume("job")
+    await jobs.pause("job")
+    assert (await jobs.find_pause("job")).note is None

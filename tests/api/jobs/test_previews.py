@@ -86,3 +86,8 @@ class TestPreview:
     ) -> None:
         found = await api.problems("POST", "/api/v1/schedules:preview", json=body)
         assert [field for field, _ in found] == [problem[0]]
+
+
+async def test_a_past_time_can_be_previewed_from_before_it(api):
+    body = {"schedule": {"at": "2020-06-01T00:00:00Z"}, "after": "2020-01-01T00:00:00Z"}
+    assert len((await api.ask("POST", "/api/v1/schedules:preview", json=body)).json()["items"]) == 1

@@ -507,3 +507,10 @@ async def test_the_audit_log_names_each_job_of_a_large_part() -> None:
     told = [one["after"] for one in entries if one["action"] == "jobs.create"]
     assert sorted(one["count"] for one in told if one["count"] > 1)[-2:] == [1_000, 1_000]
     assert {one for entry in told for one in entry["ids"]} == {one["id"] for one in answers[:-1]}
+
+
+async def test_a_later_line_is_scheduled_from_its_own_time(api):
+    stream = api.context.services.jobs.stream(key="k" * 200)
+    api.clock.now += 3_600_000
+    [line] = await stream.validate([(1, JOB)])
+    assert line.checked.timer.fire_at == api.clock.now + 15 * 60_000

@@ -154,3 +154,14 @@ def test_binary_content_is_not_shown_as_text() -> None:
     shown = preview_request(job, build.execution(job), 1, NOW)
     assert shown is not None
     assert shown.body == "(1 bytes that are not text)"
+
+
+async def test_the_request_of_an_execution_is_that_of_its_last_attempt(api):
+    await api.create(name="job", target={"url": "https://example.com/{{ attempt }}"})
+    run = (await api.ask("POST", f"{JOBS}/job/trigger", status=202)).json()
+    for ok in (False, True):
+        await api.run(ok=ok)
+        api.clock.now += 60_000
+    assert (await api.get(f"{EXECUTIONS}/{run['id']}/request"))["request"][
+        "url"
+    ] == "https://example.com/2"

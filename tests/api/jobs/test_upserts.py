@@ -184,3 +184,11 @@ async def test_a_viewer_may_compare_and_the_audit_log_records_who_put(keys: Guar
     ]
     assert entries[0]["after"]["count"] == 2
     assert entries[1]["after"] == {"tags": ["x"]}
+
+
+async def test_a_name_must_be_text_and_a_version_null_or_not_negative(api):
+    fields = [{"name": 7}, {"name": "a", "if_version": -1}, {"name": "b", "if_version": None}]
+    response = await api.ask("PUT", f"{JOBS}:batch", json={"jobs": [JOB | own for own in fields]})
+    *refused, created = response.json()["items"]
+    assert [item["problem"]["errors"][0]["field"] for item in refused] == ["name", "if_version"]
+    assert created["result"] == "created"

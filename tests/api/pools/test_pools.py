@@ -208,3 +208,9 @@ async def test_an_execution_that_finishes_later_keeps_its_slot(lab):  # noqa: F8
     assert await holder() == third, "the retry waits too"
     await lab.finish("succeeded")
     assert await holder() == second
+
+
+async def test_a_full_namespace_can_edit_its_pools_but_add_none(api, monkeypatch):
+    monkeypatch.setattr("tocsin.services.common.documents.MAX_DOCUMENTS", 1)
+    for name, concurrency, status in (("db", 1, 201), ("db", 2, 200), ("other", 1, 507)):
+        await api.ask("PUT", f"{POOLS}/{name}", status=status, json={"concurrency": concurrency})

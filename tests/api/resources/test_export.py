@@ -60,3 +60,28 @@ async def test_children_of_an_ended_job_lose_that_parent_only_in_a_paused_copy(a
     assert warned == ["child", "follower"]
     assert not errors(await send(api.client, "apply", jobs=[job("child")]))
     assert not (await api.get(f"{API}/jobs/child")).get("after")
+
+
+async def test_a_file_that_takes_several_batches_is_applied_and_exported_whole(api, monkeypatch):
+    for limit in (
+        "job_and_monitor_handlers.BATCH",
+        "job_and_monitor_handlers.MAX_LOOKUPS",
+        "saving.PART_STEPS",
+    ):
+        monkeypatch.setattr(f"tocsin.services.resources.{limit}", 2)
+    file = {"jobs": [*map(job, "abc")], "monitors": [{"name": name} for name in "abc"]}
+    assert not errors(await send(api.client, "apply", **file))
+    assert not (await send(api.client, "plan", **file))["changes"]
+    exported = (await api.get(f"{API}/export"))["resources"]
+    for section in file:
+        assert sorted(item["name"] for item in exported[section]) == [*"abc"]
+
+
+async def test_only_an_ended_parent_is_noted_and_a_paused_child_can_drop_a_live_one(api):
+    await send(api.client, "apply", jobs=[*map(job, "abcd"), job("child", after=["b", "d"])])
+    for name in "abc":
+        await api.ask("POST", f"{API}/jobs/{name}/cancel")
+    notes = (await api.get(f"{API}/export"))["left_out"]
+    assert [note["name"] for note in notes if "child" in note["reason"]] == ["b"]
+    await send(api.client, "apply", jobs=[job("child", after=["b"], status="paused")])
+    assert (await api.get(f"{API}/jobs/child"))["after"] == ["b"]

@@ -3,6 +3,7 @@
 import pytest
 
 from tests.api.access.callers import guarded
+from tests.api.harness import serving
 from tests.api.resources.plans import (
     API,
     OAUTH,
@@ -22,6 +23,7 @@ from tests.support.stores import InMemory
 from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, plural
 from tocsin.services.common.documents import DocumentService
 from tocsin.services.resources.configuration_handlers import PoolHandler
+from tocsin.store.port import StorageLimits
 
 
 def credential(*origins):
@@ -299,3 +301,133 @@ async def test_a_secret_stays_while_a_channel_uses_it(api):
         api.client, "plan", owner="shop", prune=True, channels=[WEBHOOK | {"name": "ops"}]
     )
     assert actions(plan) == {"channel/ops": "update", "secret/CLIENT": "delete"}
+
+
+@pytest.fixture
+def edit_after_planning(api, monkeypatch):
+    """Return a function that has a user edit a job just before an apply stores its new pool."""
+    put_document = api.store.put_document
+
+    def prepare(name, patch):
+        async def edit_then_put(document, **options):
+            if document.kind == "pool":
+                await api.ask("PATCH", f"{API}/jobs/{name}", json=patch)
+            return await put_document(document, **options)
+
+        monkeypatch.setattr(api.store, "put_document", edit_then_put)
+        return {"pools": [{"name": "db", "concurrency": 1}]}
+
+    return prepare
+
+
+@pytest.mark.parametrize(
+    "patch",
+    [
+        {"description": "by hand"},
+        {"schedule": {"cron": "0 0 2 2 *"}},
+        {"after": ["a"]},
+        {"after": ["a", "c"]},
+    ],
+)
+async def test_an_edit_of_a_child_during_an_apply_is_not_overwritten(
+    api, edit_after_planning, patch
+):
+    child = job("child", after=["a", "b"])
+    await api.ask("POST", f"{API}/jobs:batch", status=201, json={"jobs": [*map(job, "abc"), child]})
+    file = edit_after_planning("child", patch) | {"jobs": [child | {"tags": ["new"]}]}
+    assert list(errors(await send(api.client, "apply", **file))) == ["job/child"]
+
+
+async def test_nothing_is_pruned_after_a_step_fails_despite_its_plan(api, edit_after_planning):
+    await send(api.client, "apply", owner="o", jobs=[job("a"), job("old"), job("older")])
+    file = edit_after_planning("a", {"description": "by hand"}) | {"jobs": [job("a", tags=["new"])]}
+    done = await send(api.client, "apply", owner="o", prune=True, **file)
+    assert errors(done).keys() == {"job/a", "job/old", "job/older"}
+    assert len((await api.get(f"{API}/jobs"))["items"]) == 3
+
+
+async def test_two_monitors_swap_their_ping_ids_and_then_keep_them(api):
+    for names, action in (("ab", "create"), ("ba", "update"), ("ba", "keep")):
+        monitors = [
+            {"name": name, "ping_id": ping_id}
+            for name, ping_id in zip(names, PING_IDS, strict=True)
+        ]
+        done = await send(api.client, "apply", monitors=monitors)
+        assert (errors(done), set(actions(done).values())) == ({}, {action})
+    assert (await api.get(f"{API}/monitors/b"))["ping_url"].endswith(PING_IDS[0])
+
+
+async def test_a_monitor_is_not_pruned_while_it_is_the_parent_of_another(api):
+    await send(api.client, "apply", owner="o", monitors=[{"name": "host"}])
+    await api.ask("PUT", f"{API}/monitors/backup", status=201, json={"parent": "host"})
+    assert "backup" in errors(await send(api.client, "plan", owner="o", prune=True))["monitor/host"]
+
+
+async def test_a_job_that_was_created_again_by_hand_has_no_owner(api):
+    await send(api.client, "apply", owner="red", jobs=[job("a")])
+    await api.client.delete(f"{API}/jobs/a")
+    await api.create(**job("a"))
+    assert actions(await send(api.client, "plan", owner="blue", jobs=[job("a")])) == {
+        "job/a": "keep"
+    }
+
+
+async def test_a_deleted_job_is_created_again_by_its_file(api):
+    await send(api.client, "apply", owner="red", jobs=[job("a")])
+    await api.client.delete(f"{API}/jobs/a")
+    assert actions(await send(api.client, "plan", owner="red", jobs=[job("a")])) == {
+        "job/a": "create"
+    }
+
+
+async def test_a_former_name_must_be_text_and_need_not_exist(api):
+    plan = await send(
+        api.client, "plan", jobs=[job("a", renamed_from=1), job("b", renamed_from="gone")]
+    )
+    assert actions(plan) == {"job/a": "refuse", "job/b": "create"}
+
+
+async def test_a_renamed_child_is_not_the_parent_of_a_new_job_by_its_former_name(api):
+    await send(api.client, "apply", jobs=[job("root"), job("old", after=["root"], schedule=None)])
+    jobs = [
+        job("new", renamed_from="old", after=["root"], schedule=None),
+        job("leaf", after=["new", "old"]),
+    ]
+    assert "no job 'old'" in errors(await send(api.client, "plan", jobs=jobs))["job/leaf"]
+
+
+async def test_a_file_cannot_hold_the_value_of_a_secret(api):
+    plan = await send(api.client, "plan", secrets=[{"name": "A", "value": "hunter2"}])
+    assert "a source, not a value" in errors(plan)["secret/A"]
+
+
+async def test_a_plan_refuses_an_edit_beyond_the_storage_limit(store):
+    async with serving(store, limits=StorageLimits(max_jobs=9, max_bytes=1_000)) as api:
+        await api.create(**job("a"))
+        plan = await send(api.client, "plan", jobs=[job("a", target={"log": "x" * 900})])
+        assert actions(plan) == {"job/a": "refuse"}
+
+
+async def test_a_difference_shows_the_beginning_of_a_long_value(api):
+    await api.create(**job("a", description="x" * 198))
+    [step] = (await send(api.client, "plan", jobs=[job("a", description="y" * 300)]))["steps"]
+    assert step["differences"] == [
+        {"field": "description", "before": "x" * 198, "after": "y" * 200 + "…"}
+    ]
+
+
+async def test_a_change_names_each_job_that_it_breaks_and_no_other(api):
+    jobs = [job("a", ORIGINS[0]), job("b", ORIGINS[0]), job("c", ORIGINS[1])]
+    await send(api.client, "apply", credentials=[credential(*ORIGINS)], jobs=jobs)
+    refusal = errors(await send(api.client, "plan", credentials=[credential(ORIGINS[1])]))[
+        "credential/api"
+    ]
+    response = await api.ask("PUT", f"{API}/credentials/api", json=credential(ORIGINS[1]))
+    for text in (refusal, response.headers["tocsin-warning"]):
+        assert [name for name in "abc" if f"job {name} (" in text] == ["a", "b"]
+
+
+async def test_a_job_can_use_a_calendar_from_the_same_file(api):
+    jobs = [job("a", schedule={"cron": "0 0 * * *", "calendar": "office"})]
+    plan = await send(api.client, "plan", calendars=[{"name": "office"}], jobs=jobs)
+    assert set(actions(plan).values()) == {"create"}

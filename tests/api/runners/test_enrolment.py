@@ -102,3 +102,29 @@ async def test_allowing_schedules_needs_the_permission_for_commands(quick):
     ):
         with pytest.raises(Forbidden, match="the permission command"):
             await attempt
+
+
+async def test_a_name_is_checked_against_every_runner_and_job(quick):
+    for name in ("db-1", "db-2"):
+        await quick.runner(name)
+    await quick.job({"runner": ["payroll"]})
+    await quick.job({"args": ["payroll"]}, name="other")
+    token = await create(quick)
+    for name, reason in (("db-2", "runners rotate db-2"), ("payroll", "already selects")):
+        assert reason in (await enrol(quick, token, name, status=409))["detail"]
+
+
+async def test_expired_tokens_leave_room_for_new_ones(quick, monkeypatch):
+    monkeypatch.setattr("tocsin.services.runners.enrolment.MAX_TOKENS", 2)
+    await create(quick)
+    lasting = await create(quick, expires_in="2h")
+    await quick.api.ask("POST", TOKENS, status=507, json={})
+    quick.api.clock.now += HOUR
+    await create(quick)
+    await enrol(quick, lasting, "db-1")
+
+
+async def test_each_namespace_has_its_own_limit_of_runners(quick, monkeypatch):
+    monkeypatch.setattr("tocsin.services.runners.registry.MAX_RUNNERS", 1)
+    for namespace, name, status in (("shop", "a", 200), ("default", "a", 200), ("shop", "b", 507)):
+        await enrol(quick, await create(quick, namespace), name, status=status)

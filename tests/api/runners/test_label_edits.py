@@ -2,7 +2,7 @@
 
 import asyncio
 
-from tests.api.runners.commands import RUNNERS, lab
+from tests.api.runners.commands import RUNNERS, FakeRunner, lab
 
 __all__ = ["lab"]
 
@@ -27,3 +27,19 @@ async def test_of_simultaneous_edits_of_one_revision_only_one_is_saved(lab):
 
     unconditional = await asyncio.gather(*map(relabel, "def"))
     assert sorted(one.json()["revision"] for one in unconditional) == [3, 4, 5]
+
+
+async def test_a_runner_keeps_its_jobs_when_its_labels_change(api):
+    made = await api.ask(
+        "POST", RUNNERS, status=201, json={"name": "db-1", "allow_schedules": True}
+    )
+    await FakeRunner(
+        api, made.json()["key"], schedules={"backup": {"schedule": {"cron": "0 2 * * *"}}}
+    ).poll()
+    await api.ask("PATCH", f"{RUNNERS}/db-1", json={"labels": ["eu"]})
+    assert (await api.get("/api/v1/jobs/db-1.backup"))["managed_by"] == "db-1"
+
+
+async def test_the_name_of_a_runner_without_schedules_may_be_a_label(api):
+    for body in ({"name": "db"}, {"name": "spare", "labels": ["db"]}):
+        await api.ask("POST", RUNNERS, status=201, json=body)

@@ -83,3 +83,23 @@ async def test_a_runner_gets_only_what_its_labels_namespace_and_host_allow(quick
     right = await quick.runner("eu-1", ["db", "eu"])
     await right.send(free, "take", 409)
     assert await right.start() == named
+
+
+async def test_a_run_is_announced_only_to_a_runner_with_all_its_labels(quick):
+    labels = {"a": ["db"], "b": ["eu"], "c": ["db", "eu"]}
+    runners = [await quick.runner(*entry) for entry in labels.items()]
+    await quick.job({"runner": ["db", "eu"]}, schedule={"every": "1m"})
+    quick.api.clock.now += 59 * SECOND
+    body = runners[0].host | {"capacity": 8, "max_upcoming": 4, "wait": 50}
+    polls = [asyncio.create_task(runner.post("poll", json=body)) for runner in runners]
+    await asyncio.wait(polls, return_when=asyncio.FIRST_COMPLETED)
+    quick.api.context.services.runner_polls.close()
+    assert [len((await poll)["upcoming"]) for poll in polls] == [0, 0, 1]
+
+
+async def test_a_waiting_poll_is_served_while_another_namespace_has_none(quick):
+    await quick.runner("db-1", namespace="shop")
+    runner = await quick.runner("db-1")
+    await quick.job()
+    execution = await quick.trigger()
+    assert await runner.poll(wait=30) == [f"{execution}.1"]

@@ -362,3 +362,23 @@ async def test_a_command_has_started_if_any_runner_started_it(quick, everywhere,
         await runner.send(f"{execution}.1", "result", **(report if last else {"error": "refused"}))
     found = await quick.get(execution)
     assert (found["state"], found["started_at"] is not None) == ("failed", started)
+
+
+async def test_a_namesake_in_another_namespace_cannot_report_on_a_run(quick):
+    runner, namesake = await quick.runner("db-1"), await quick.runner("db-1", namespace="shop")
+    await quick.job()
+    execution = await quick.trigger()
+    run, namesake.claim = await runner.start(), runner.claim
+    await namesake.send(run, "result", 409, exit_code=0)
+    await runner.send(f"{execution}.2", "result", 409, exit_code=0)
+    await runner.send(f"{execution}.2", "take", 409)
+    assert await quick.outcome(execution) == RUNNING
+
+
+async def test_a_host_cannot_take_its_finished_run_again(quick):
+    runner, _ = await quick.runner("db-1"), await quick.runner("db-2")
+    await quick.job({"all_runners": True})
+    await quick.trigger()
+    run = await runner.start()
+    await runner.send(run, "result", exit_code=0)
+    await runner.send(run, "take", 409)

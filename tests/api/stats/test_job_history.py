@@ -118,3 +118,8 @@ async def test_statistics_per_minute_are_added_up(api: Api) -> None:
     assert await api.problems("GET", "/api/v1/stats", params={"step": "30s"}) == [
         ("step", "out_of_range")
     ]
+
+
+async def test_a_jobs_own_retention_limits_its_history(api):
+    job = await api.create(retention="2d")
+    assert await api.context.services.insights.history_limits(job["id"]) == (NOW - 2 * DAY,) * 2

@@ -8,8 +8,10 @@ from tests.api.harness import JOBS, Api
 from tests.api.job_runs import fire
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, at, execution, job, new_job
 from tests.support.drive import add, change
+from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.executions.model import State
 from tocsin.domain.instant import format_instant
+from tocsin.services.common.scope import CallerScope
 from tocsin.services.stats import timeline, timeline_rows
 
 TIMELINE = "/api/v1/timeline"
@@ -254,3 +256,47 @@ class TestLanes:
     ) -> None:
         found = await api.problems("GET", LANES, params=params)
         assert [one for one, _ in found] == [field]
+
+
+async def test_a_later_window_counts_all_its_fires_and_lists_the_first(api, monkeypatch):
+    monkeypatch.setattr(timeline, "MAX_LISTED_FIRES", 1)
+    await api.create(name="earlier", schedule={"at": format_instant(NOW + MINUTE)})
+    await api.create(name="hourly", schedule={"every": "1h"})
+    later = window(NOW + 2 * HOUR, NOW + 4 * HOUR, step="1h")
+    found = await api.get(TIMELINE, **later)
+    assert [step["fires"] for step in found["ahead"]] == [1, 1]
+    assert [listed["fire_time"] for listed in found["fires"]] == [later["since"]]
+    assert [lane["job_name"] for lane in (await api.get(LANES, **later))["items"]] == ["hourly"]
+
+
+async def test_a_lane_leaves_out_a_skipped_run(api):
+    await api.create(name="hourly", schedule={"every": "1h"})
+    await api.ask("POST", f"{JOBS}/hourly/skip")
+    [lane] = (await api.get(LANES, **window(NOW, NOW + 3 * HOUR)))["items"]
+    assert [span["since"] for span in lane["ahead"]] == [format_instant(NOW + 2 * HOUR)]
+
+
+async def test_a_key_with_tags_gets_the_newest_finished_runs_and_where_they_end(api, monkeypatch):
+    monkeypatch.setattr(timeline, "_PAGE", 2)
+    monkeypatch.setattr(timeline, "MAX_COUNTED", 4)
+    await fire(api, await api.create(schedule={"every": "1m"}, tags=["etl"]), "ssssf")
+    api.clock.now += HOUR
+    scope = CallerScope(grant=Grant(role=Role.VIEWER, tags=frozenset({"etl"})))
+    found = await api.context.services.timeline.with_scope(scope).timeline(NOW, NOW + HOUR, MINUTE)
+    assert [(start - NOW) // MINUTE for start, _ in found.past] == [2, 3, 4]
+    assert found.complete_since == NOW + 2 * MINUTE
+
+
+async def test_a_step_with_too_many_failures_to_count_shows_no_success(api, monkeypatch):
+    monkeypatch.setattr(timeline_rows, "INITIAL_STEP_LIMIT", 2)
+    monkeypatch.setattr(timeline_rows, "COUNT_BUDGET", 6)
+    await fire(
+        api,
+        await api.create(name="job", schedule={"every": "1m"}, retry={"max_attempts": 1}),
+        "ffff",
+    )
+    await api.ask("POST", f"{JOBS}/job/trigger", status=202)
+    [lane] = (await api.get(LANES, **window(NOW, NOW + HOUR, step="1h")))["items"]
+    assert [(span["count"], span["succeeded"], span["at_least"]) for span in lane["past"]] == [
+        (5, 0, True)
+    ]

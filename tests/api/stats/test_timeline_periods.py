@@ -100,3 +100,15 @@ async def test_a_recurring_silence_is_shown_only_between_its_start_and_end(api):
     api.clock.now += 6 * HOUR
     periods = sorted((one["since"], one["until"]) for one in await bands(api))
     assert periods == [(at(130), at(150)), (at(180), at(200))]
+
+
+async def test_adjacent_recurrences_are_one_period_and_a_disabled_silence_has_none(api):
+    silence = {"recurring": {"cron": "0 1,2 * * *"}, "duration": "1h"}
+    for name, enabled in (("on", True), ("off", False)):
+        await api.ask(
+            "PUT", f"/api/v1/silences/{name}", status=201, json=silence | {"enabled": enabled}
+        )
+    api.clock.now += 6 * HOUR
+    assert [(band["name"], band["until"]) for band in await bands(api)] == [
+        ("on", format_instant(NOW + 3 * HOUR))
+    ]

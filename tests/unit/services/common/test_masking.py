@@ -10,7 +10,7 @@ from tests.support.build import NOW
 from tocsin.domain.access.audit import JsonText
 from tocsin.domain.jobs.codec import spec_text
 from tocsin.domain.secrets.credential_patterns import mask_credentials, may_contain_credentials
-from tocsin.domain.secrets.redaction import MASK, mask_sensitive
+from tocsin.domain.secrets.redaction import MASK, mask_sensitive, masked_url
 from tocsin.importers.references import looks_like_credential
 from tocsin.services.common.masking import (
     MAX_AUDIT_BYTES,
@@ -171,3 +171,15 @@ def test_masking_does_not_modify_the_definition() -> None:
     assert given == {
         "target": {"url": "u", "headers": {"Authorization": "x"}, "body": {"token": "y"}}
     }
+
+
+def test_a_segment_of_a_url_is_masked_if_one_of_its_parts_is_random():
+    assert masked_url("https://example.com/hook-a1b2c3d4") == "https://example.com/********"
+
+
+def test_a_body_and_metadata_that_are_too_large_together_are_logged_by_size():
+    large, size = ["x" * 8_996], "(9,000 bytes of JSON)"
+    masked = masked_definition(
+        {"target": {"url": "https://example.com", "body": large}, "metadata": large}
+    )
+    assert (masked["target"]["body"], masked["metadata"]) == (size, size)

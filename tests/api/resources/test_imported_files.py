@@ -1,0 +1,51 @@
+"""One imported file does not replace the jobs and credentials of another."""
+
+import pytest
+
+from tests.api.resources.plans import API, OAUTH, ORIGINS, errors, job, send
+
+
+def imported(name, source, origin=None, **fields):
+    return job(name, origin, metadata={"imported_from": source}, **fields)
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "action", "warning"),
+    [
+        ("a", "a", "update", None),
+        ("a", "b", "refuse", None),
+        (None, "b (pipe)", "update", None),
+        ("a (pipe)", "a (pipe)", "update", "from a pipe"),
+        ("pasted text (pipe)", "pasted text (pipe)", "update", "earlier paste"),
+    ],
+)
+async def test_a_job_is_replaced_only_from_its_own_source(api, old, new, action, warning):
+    await api.create(**imported("job", old))
+    [step] = (await send(api.client, "plan", jobs=[imported("job", new, tags=["new"])]))["steps"]
+    assert step["action"] == action
+    assert warning in step["warning"] if warning else not step.get("warning")
+
+
+@pytest.mark.parametrize(
+    ("source", "client", "refused", "warns"),
+    [
+        ("first", "other", [], False),
+        ("second", "tocsin", [], True),
+        ("second", "other", ["credential/api", "job/new"], False),
+    ],
+)
+async def test_a_credential_belongs_to_the_source_of_its_jobs(api, source, client, refused, warns):
+    credential = {"name": "api", "origins": ORIGINS, **OAUTH}
+    await api.ask("PUT", f"{API}/secrets/CLIENT", status=201, json={"value": "hunter2"})
+    await api.ask("PUT", f"{API}/credentials/api", status=201, json=credential)
+    for stored in (
+        imported("old", "first", ORIGINS[0]),
+        job("manual", ORIGINS[0]),
+        imported("log", "third"),
+    ):
+        await api.create(**stored)
+    jobs = [imported("new", source, ORIGINS[0]), imported("plain", source)]
+    plan = await send(
+        api.client, "plan", credentials=[credential | {"client_id": client}], jobs=jobs
+    )
+    assert (list(errors(plan)), "another account" in str(plan)) == (refused, warns)
