@@ -6,7 +6,7 @@ from itertools import pairwise
 
 import pytest
 
-from tests.support.build import NOW, every, failed_attempt
+from tests.support.build import NOW, URL, every, failed_attempt, job
 from tests.support.engine_lab import (
     Bench,
     claim,
@@ -20,6 +20,7 @@ from tests.support.engine_lab import (
 )
 from tocsin.domain.executions.model import ErrorKind, Reason, State, TriggerKind
 from tocsin.domain.jobs.model import DeliveryMode, JobStatus
+from tocsin.domain.targets.http import HttpTarget
 from tocsin.engine.buffer import ClaimStage
 from tocsin.engine.calls import START_BATCH
 from tocsin.engine.dispatch import OVERDUE, PREPARE_BATCH
@@ -906,5 +907,28 @@ def test_calls_that_outlast_the_grace_end_as_lost() -> None:
         assert sorted(bench.caller.aborted) == sorted(ids([slow, once]))
         bench.dispatcher.drop_claims(results)
         assert bench.empty
+
+    play(story)
+
+
+def test_a_call_that_outlasts_a_shutdown_counts_even_if_the_clock_was_set_back():
+    async def story():
+        bench = Bench()
+        bench.begin()
+        await bench.hold(claim(JOB))
+        bench.clock.wall -= 60_000
+        await bench.dispatcher.finish_calls(500)
+        assert [kinds(result) for result in bench.results] == [[ErrorKind.LOST]]
+
+    play(story)
+
+
+def test_a_claim_that_this_node_cannot_execute_is_left_to_the_reconciler():
+    async def story():
+        bench, strays = Bench(), []
+        bench.dispatcher.on_stray = lambda: strays.append("found")
+        bench.begin()
+        await bench.hold(claim(job(target=HttpTarget(url=URL, credential="crm"))))
+        assert (bench.caller.calls, strays) == ([], ["found"])
 
     play(story)

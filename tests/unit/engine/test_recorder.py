@@ -7,7 +7,16 @@ from typing import Any
 
 import pytest
 
-from tests.support.build import NO_LIMITS, NOW, claim_request, fail, new_job, node, succeed
+from tests.support.build import (
+    NO_LIMITS,
+    NOW,
+    claim_request,
+    fail,
+    failed_attempt,
+    new_job,
+    node,
+    succeed,
+)
 from tests.support.engine_lab import INCARNATION, ManualClock, play, target_job, turns
 from tests.support.no_metrics import NoMetrics
 from tests.support.stores import InMemory
@@ -351,5 +360,21 @@ def test_an_unstorable_result_stays_held_so_that_the_call_is_not_repeated() -> N
         await asyncio.wait_for(desk.recorder.flush(), 10)
         assert desk.forgotten == [one.execution.id]
         running.cancel()
+
+    play(story)
+
+
+def test_only_the_last_attempt_loses_its_details():
+    async def story():
+        desk = Desk()
+        (claim,) = await desk.claims(1)
+        desk.recorder.put(fail(claim, NOW))
+        await desk.recorder.step()
+        (retry,) = (await desk.store.claim(claim_request(NOW + 1_000), plan_fires)).claims
+        desk.store.refuses_details = True
+        desk.recorder.put(fail(retry, NOW))
+        for _ in range(2):
+            await desk.recorder.step()
+        assert desk.told[-1].attempts == (failed_attempt(), failed_attempt(2, error="not storable"))
 
     play(story)

@@ -290,3 +290,9 @@ def test_the_guard_does_not_grow_without_bounds(monkeypatch: pytest.MonkeyPatch)
 
 def test_an_invalid_address_is_forbidden() -> None:
     assert EgressGuard(EgressRules()).check("x", 80, "not-an-address") is not None
+
+
+def test_a_denied_name_leaves_other_names_alone():
+    rules = EgressRules.parse(deny="bad.example")
+    assert rules.why_host_forbidden("bad.example", 443)
+    assert rules.why_host_forbidden("good.example", 443) is None

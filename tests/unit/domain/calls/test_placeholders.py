@@ -200,3 +200,24 @@ def test_a_secret_of_a_url_is_encoded_and_cannot_be_its_host() -> None:
         value = [text, {"{{": text, "n": 1}, None, True]
         assert json.loads(JsonTemplate.parse(escape_placeholders(value)).render({})) == value
         assert Template.parse(str(escape_placeholders(text))).render({}) == text
+
+
+def test_a_body_with_an_escape_and_a_placeholder_is_not_constant():
+    assert not JsonTemplate.parse(["{{{{", "{{ attempt }}"]).is_constant
+
+
+def test_escaping_changes_only_strings():
+    assert escape_placeholders({"a": ["{{", 1, None]}) == {"a": ["{{{{", 1, None]}
+
+
+@pytest.mark.parametrize(
+    ("url", "hint"),
+    [
+        ("https://example.com/{{ params.ref }}", "param.NAME"),
+        ("https://example.com/{{ fire_dates }}", "did you mean {{ fire_date }}"),
+        ("https://{{ job_name }}/{{ attempt }}", "{{ job_name }} before its path"),
+    ],
+)
+def test_an_error_points_to_the_wrong_placeholder(url, hint):
+    with pytest.raises(ValueError, match=hint):
+        Template.parse_url(url)

@@ -13,6 +13,7 @@ from tests.support.build import (
     at,
     cron,
     every,
+    execution,
     job,
     log_job,
     spec,
@@ -28,9 +29,12 @@ from tocsin.domain.claims.misfire_and_overlap import (
     OverlapDecision,
     Timer,
     apply_overlap_policy,
+    fire_times_until,
     first_timer,
+    is_replaceable,
     plan_fires,
 )
+from tocsin.domain.dependencies.waits import await_parents
 from tocsin.domain.executions.model import Execution, Reason, State, TriggerKind, execution_id
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import DeliveryMode, Job, Misfire, MisfirePolicy, Overlap
@@ -474,3 +478,18 @@ def test_a_plan_depends_on_its_arguments_alone() -> None:
     of = log_job("echo", cron("*/7 * * * * *", jitter=5_000), overlap=Overlap.QUEUE)
     at_window = ClaimWindow(now=NOW + DAY, until=NOW + DAY, owner="inc-b", capacity=3)
     assert plan_fires(of, first(of), BUSY, at_window) == plan_fires(of, first(of), BUSY, at_window)
+
+
+def test_a_run_queues_behind_a_backfill_instead_of_being_skipped():
+    decision = apply_overlap_policy(Overlap.SKIP, replace(BUSY, backfilling=True))
+    assert decision == OverlapDecision(state=State.PENDING, queued=True)
+
+
+def test_a_run_that_waits_for_its_parents_is_not_replaced():
+    run = execution(job())
+    assert is_replaceable(run)
+    assert not is_replaceable(await_parents(run, NOW))
+
+
+def test_a_list_of_fire_times_ends_with_the_schedule():
+    assert fire_times_until(job(schedule=at(NOW)), NOW, NOW + DAY, limit=5) == [NOW]

@@ -6,6 +6,7 @@ from typing import Any
 import pytest
 
 from tests.support.build import NOW, attempt, execution, failed_attempt, job, triggered
+from tocsin.domain.credentials.model import TOKEN_REJECTED
 from tocsin.domain.executions.after_attempt import (
     cancellation_reason,
     mark_pending,
@@ -256,3 +257,31 @@ def test_mark_pending_clears_the_owner_and_keeps_other_fields() -> None:
     before = claimed(job(), failed_attempt())
     after = mark_pending(before, LATER)
     assert after == replace(before, state=State.PENDING, owner=None, available_at=LATER)
+
+
+REJECTED_TOKEN = failed_attempt(http_status=401, error=f"401 after Tocsin {TOKEN_REJECTED} crm")
+
+
+@pytest.mark.parametrize(
+    ("earlier", "last", "state"),
+    [
+        ([failed_attempt()], REJECTED_TOKEN, State.PENDING),
+        ([failed_attempt(), REJECTED_TOKEN], REJECTED_TOKEN, State.FAILED),
+        ([], failed_attempt(http_status=401), State.FAILED),
+        ([], replace(REJECTED_TOKEN, http_status=403), State.FAILED),
+    ],
+)
+def test_a_rejected_access_token_gets_one_retry(earlier, last, state):
+    sync = job(retry=RetryPolicy(max_attempts=5))
+    after = settle_attempt(
+        claimed(sync, *earlier), last, sync.spec, now=LATER, request_written=True
+    )
+    assert after.state is state
+
+
+def test_many_attempts_without_a_response_are_kept_whole():
+    sync, attempts = job(), tuple(failed_attempt(number) for number in range(1, 13))
+    after = settle_attempt(
+        claimed(sync, *attempts[:-1]), attempts[-1], sync.spec, now=LATER, request_written=True
+    )
+    assert after.attempts == attempts

@@ -158,3 +158,7 @@ def test_a_malformed_expression_is_rejected(expression: str) -> None:
 def test_impossible_dates_are_detected(expression: str) -> None:
     with pytest.raises(NeverFiresError):
         parse_cron(expression)
+
+
+def test_a_day_of_the_month_or_any_weekday_is_every_day():
+    assert parse_cron("0 7 15 * 0-6").day_rule.every_day

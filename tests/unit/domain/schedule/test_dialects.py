@@ -247,3 +247,25 @@ def test_a_date_that_never_comes_has_no_translation() -> None:
 )
 def test_an_unknown_dialect_has_no_translation(expression: str) -> None:
     assert translate_dialects(expression, timezone="UTC") == ()
+
+
+@pytest.mark.parametrize(
+    ("expression", "field", "value"),
+    [
+        ("30 0 9 L-2 * ?", "oncalendar", "*-*~3 09:00:30"),
+        (
+            "0 0 9 28W 3 ?",
+            "oncalendar",
+            "Mon..Fri *-03-28 09:00\nFri *-03-27 09:00\nMon *-03-29 09:00",
+        ),
+        ("0 0 9 * * ? 2028/2", "ends_at", "2028-12-31T23:59:59+00:00"),
+        ("H(5-5) 9 * * *", "cron", "5 9 * * *"),
+    ],
+)
+def test_a_translation_keeps_the_restrictions_of_each_field(expression, field, value):
+    assert translate_dialects(expression, timezone="UTC")[0].schedule[field] == value
+
+
+def test_weekday_zero_rules_out_quartz():
+    (translation,) = translate_dialects("0 0 9 ? * 0", timezone="UTC")
+    assert (translation.dialect, translation.schedule) == ("Spring", {"cron": "0 9 * * SUN"})

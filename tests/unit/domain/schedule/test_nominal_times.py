@@ -1,29 +1,19 @@
 """The times that runs were moved from, and the periods that they pair with."""
 
-from dataclasses import replace
-
 import pytest
 
+from tests.unit.domain.schedule.office import at, schedule
 from tocsin.domain.calendars.edits import edit_schedule
-from tocsin.domain.instant import format_instant, parse_instant
-from tocsin.domain.schedule import parse_schedule
-from tocsin.domain.schedule.nominal_times import moved_time, nominal_time, paired_time
-from tocsin.domain.schedule.open_days import ALWAYS_OPEN, OpenDays
-
-
-def at(text):
-    return parse_instant(f"2026-{text}:00Z")
-
-
-def schedule(expression, when_closed=None, weekend=(5, 6), **fields):
-    fields["oncalendar" if ":" in expression else "cron"] = expression
-    if when_closed is None:
-        return parse_schedule(fields, now=at("01-01T00:00"))
-    fields |= {"calendar": "office", "when_closed": when_closed}
-    parsed = parse_schedule(fields, now=at("01-01T00:00"))
-    return replace(
-        parsed, days=replace(parsed.days, open_days=OpenDays(weekend=frozenset(weekend)))
-    )
+from tocsin.domain.instant import format_instant
+from tocsin.domain.periods.chains import list_spans
+from tocsin.domain.schedule.nominal_times import (
+    moved_time,
+    nominal_schedule,
+    nominal_time,
+    paired_time,
+    pairs_by_nominal_time,
+)
+from tocsin.domain.schedule.open_days import ALWAYS_OPEN
 
 
 # 25 April 2026 is a Saturday.
@@ -92,3 +82,30 @@ def test_a_pinned_run_keeps_its_nominal_time():
 )
 def test_schedules_with_the_same_nominal_days_pair_by_nominal_time(child, parent, fire, period):
     assert paired_time(schedule(*child), schedule(*parent), at(fire)) == at(period)
+
+
+FORTNIGHTLY = {"weeks": 2, "from": "2026-04-25"}
+
+
+def test_a_day_that_repeat_leaves_out_is_no_nominal_day():
+    alternate = schedule("0 7 * * *", "next", repeat={"days": 3, "from": "2026-04-25"})
+    assert nominal_time(alternate, at("04-27T07:00")) == at("04-25T07:00")
+    assert nominal_schedule(alternate).next_after(at("04-25T07:00")) == at("04-28T07:00")
+
+
+@pytest.mark.parametrize(
+    ("child", "parent", "pairs"),
+    [
+        (schedule("Sat 09:00\nSun 08:00"), schedule("0 7 * * 6,0", "next"), True),
+        (schedule("0 8 * * 6", repeat=FORTNIGHTLY), schedule("0 7 * * 6", "next"), False),
+        (schedule("0 8 * * *", "skip", business_day=1), schedule("0 7 * * *", "next"), False),
+    ],
+)
+def test_nominal_days_are_compared_by_their_dates(child, parent, pairs):
+    assert pairs_by_nominal_time(child, parent, at("04-25T00:00")) is pairs
+
+
+def test_the_span_of_a_moved_period_has_the_childs_times_of_its_nominal_day():
+    child, parent = schedule("0 6,8 25 * *"), schedule("0 7 25 * *", "next")
+    ((start, end),) = list_spans(child, parent, [at("04-27T07:00")])
+    assert list(child.between(start, end)) == [at("04-25T08:00"), at("05-25T06:00")]

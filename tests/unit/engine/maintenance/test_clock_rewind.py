@@ -273,3 +273,31 @@ def test_claims_being_released_are_not_adopted() -> None:
         await settled
 
     play(story)
+
+
+def test_a_jump_that_only_a_claim_saw_is_noticed_once_the_clock_is_ready():
+    async def story():
+        one = One(InMemory())
+        await one.join()
+        await one.step()
+        one.claiming.latest, one.clock.ready = one.clock.now() + HOUR, False
+        await one.step(0)
+        assert one.rewind.last_backward_jump == 0
+        one.clock.ready = True
+        await one.step(0)
+        assert one.rewind.last_backward_jump == HOUR
+
+    play(story)
+
+
+def test_a_node_resumes_replanning_under_its_own_lock():
+    async def story():
+        one = One(InMemory())
+        await one.join()
+        await add(one.store, job())
+        await claim(one.store, NOW + HOUR)
+        await one.store.set_metadata(WATERMARK_KEY, str(NOW + HOUR), if_value=None)
+        await one.store.set_metadata(LOCK_KEY, one.name, if_value=None)
+        assert await one.step() == 1
+
+    play(story)

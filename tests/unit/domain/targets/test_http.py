@@ -1,0 +1,48 @@
+"""Which failures of an HTTP call are retried, and what its credential is for."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.support.build import URL, attempt
+from tocsin.domain.calls.aws_operations import STILL_RUNNING
+from tocsin.domain.executions.model import ErrorKind
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.targets.http import HttpTarget
+
+LAMBDA = HttpTarget(
+    url="https://example.com/2015-03-31/functions/sync/invocations", credential="aws"
+)
+ECS = HttpTarget(
+    url=URL,
+    headers=(("X-Amz-Target", "AmazonEC2ContainerServiceV20141113.RunTask"),),
+    credential="aws",
+)
+DEFAULT = RetryPolicy().on
+
+
+@pytest.mark.parametrize(
+    ("target", "error", "status", "code", "on", "retried"),
+    [
+        (LAMBDA, "timeout", None, STILL_RUNNING, DEFAULT, False),
+        (LAMBDA, "timeout", None, STILL_RUNNING, ("timeout",), True),
+        (LAMBDA, "exception", 200, None, DEFAULT, True),
+        (ECS, "exception", 200, "RESOURCE:MEMORY", DEFAULT, True),
+        (ECS, "exception", 200, "RESOURCE:MEMORY", ("timeout",), False),
+        (ECS, "exception", 200, None, DEFAULT, False),
+        (ECS, "connection", None, None, DEFAULT, True),
+        (ECS, "http_status", 400, "ThrottlingException", DEFAULT, True),
+        (ECS, "http_status", 400, "ThrottlingException", ("timeout",), False),
+        (HttpTarget(url=URL), "exception", 202, None, DEFAULT, False),
+    ],
+)
+def test_an_operations_own_rules_follow_the_jobs_retry_policy(
+    target, error, status, code, on, retried
+):
+    failed = attempt(error_kind=ErrorKind(error), http_status=status, details={"error_code": code})
+    assert target.is_retryable(failed, RetryPolicy(on=on)) is retried
+
+
+def test_an_authorization_header_among_others_needs_a_tls_credential():
+    own = replace(ECS, headers=(*ECS.headers, ("Authorization", "Bearer 1")))
+    assert (ECS.credential_use().type, own.credential_use().type) == (None, "tls")

@@ -1,0 +1,27 @@
+"""Running calls that started late."""
+
+import pytest
+
+from tests.support.build import NOW, SECOND, job
+from tests.support.engine_lab import claim
+from tests.support.stores import InMemory
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule
+from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
+
+
+@pytest.mark.parametrize(
+    ("name", "delay", "alerts"),
+    [
+        ("prompt", 5_000, 0),
+        ("prompt", 5_001, 1),
+        ("patient", 20_000, 0),
+        ("patient", 20_001, 1),
+        ("other", 20_001, 0),
+    ],
+)
+async def test_a_call_is_late_by_the_rule_of_its_own_namespace(name, delay, alerts):
+    limits = {"prompt": 5_000, "patient": 20_000}
+    policies = {name: AlertPolicy(rules=(Rule(late=late),)) for name, late in limits.items()}
+    calls = [(claim(job(namespace=name)), 2 * SECOND)]
+    detector = OverrunDetector(store=InMemory(), calls=lambda: calls, policies=lambda: policies)
+    assert await detector.step(NOW + delay + 2 * SECOND) == alerts
