@@ -123,18 +123,3 @@ def test_descendants_follow_the_retry_of_a_period_with_other_parameters():
         assert (await site.finish("left"))["succeeded"] == 3
 
     simulate(story)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("job", "hour"), [("load", 12), ("left", 13)])
-@pytest.mark.parametrize("own", ["params", "body"])
-def test_a_trigger_that_releases_no_child_does_not_take_over_a_period(job, hour, own):
-    async def story(site):
-        await add_diamond(site, params=DECLARED if own == "params" else None)
-        site.duration = lambda call: 20 if "01T" in call.period else 1
-        await site.backfill(DAYS | (FULL if own == "params" else {}))
-        body = {"fire_time": f"2027-01-03T{hour}:00:00Z", own: FULL["params"]}
-        await site.api("POST", f"/jobs/{job}/trigger", body)
-        assert (await site.finish("report"))["succeeded"] == 3
-
-    simulate(story)

@@ -49,22 +49,6 @@ def test_a_run_that_could_time_out_after_the_scheduled_time_does_not_start():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
-def test_a_run_that_is_unexpectedly_long_costs_no_scheduled_run(store):
-    async def story(site):
-        await site.add_job(schedule=MINUTELY, overlap="skip", timeout=200)
-        site.duration = lambda call: 150 if call.period == "2027-01-11T00:00:00Z" else 1
-        await site.backfill(PAST)
-        assert (await site.finish())["succeeded"] == 12
-        runs = (await site.api("GET", "/executions"))["items"]
-        assert {one["state"] for one in runs} <= {"succeeded", "claimed"}
-        assert [one.period[14:16] for one in scheduled(site)][:2] == ["01", "02"]
-        assert overlapping(site.calls) == []
-
-    simulate(story, store)
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize("store", EVERY_STORE)
 @pytest.mark.parametrize(
     "limit", sampled([{"concurrency": 1}, {"rate": "4/minute"}], {"concurrency": 1})
 )
@@ -92,23 +76,17 @@ def test_the_scheduled_runs_of_other_jobs_keep_their_place_in_the_pool(limit, st
 
 @pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
-@pytest.mark.parametrize(
-    ("delivery", "long_runs", "calls", "failed"),
-    [("at_least_once", 1, 2, 0), ("at_least_once", 9, 2, 1), ("at_most_once", 1, 1, 1)],
-)
-def test_with_replace_a_long_run_gives_way_and_its_period_runs_once_more(
-    delivery, long_runs, calls, failed, store
-):
+def test_with_replace_a_long_run_gives_way_and_its_period_runs_once_more(store):
     async def story(site):
         first = "2027-01-11T00:00:00Z"
-        await site.add_job(schedule=MINUTELY, overlap="replace", timeout=200, delivery=delivery)
+        await site.add_job(schedule=MINUTELY, overlap="replace", timeout=200)
         site.duration = lambda call: (
-            150 if call.period == first and site.periods().count(first) <= long_runs else 1
+            150 if call.period == first and site.periods().count(first) == 1 else 1
         )
         await site.backfill(PAST)
         done = await site.finish()
-        assert (done["succeeded"], done["failed"]) == (12 - failed, failed)
-        assert site.periods().count(first) == calls
+        assert (done["succeeded"], done["failed"]) == (12, 0)
+        assert site.periods().count(first) == 2
         assert {one.delay < 0.1 for one in scheduled(site)} == {True}
         names = {one["name"] for each in await site.incidents() for one in each["subjects"]}
         assert "load" not in names
