@@ -64,7 +64,7 @@ async def test_a_job_that_has_left_a_keys_tags_is_not_retried_through_an_old_inc
         await server.api.ask("POST", f"{INCIDENTS}/1/close")
         await server.api.ask("PATCH", "/api/v1/jobs/cleanup", json={"tags": ["finance"]})
         client = await server.of(role="operator", tags=["ops"])
-        assert (await client.post(f"{INCIDENTS}/1/retry")).json()["started"] == 0
+        assert (await client.post(f"{INCIDENTS}/1/retry")).json()["found"] == 0
         assert (await server.api.client.post(f"{INCIDENTS}/1/retry")).json()["started"] == 1
         events = (await client.get(f"{INCIDENTS}/1/timeline")).json()["items"]
         assert "retried" not in [event["kind"] for event in events]

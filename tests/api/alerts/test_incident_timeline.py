@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.access.callers import ADMIN, guarded
-from tests.api.harness import EXECUTIONS, JOBS
+from tests.api.harness import EXECUTIONS, JOBS, serving
 from tests.support.build import HOUR, MINUTE, SECOND
 from tests.support.stores import STORES, InMemory, make_store
 from tocsin.client import AsyncClient
@@ -276,3 +276,16 @@ async def test_the_timeline_says_when_a_pause_ends(server):
     await api.ask("POST", f"{JOBS}/export/pause", json={"until": until})
     events = (await api.get(f"{INCIDENT}/timeline"))["items"]
     assert [one["until"] for one in events if one["kind"] == "paused"] == [until]
+
+
+async def test_a_new_job_with_a_deleted_ones_name_adds_nothing_to_its_timeline():
+    async with serving(InMemory()) as api:
+        for number in (1, 2):
+            await api.create(name="sync", retry={"max_attempts": 1})
+            await api.ask("POST", "/api/v1/jobs/sync/trigger", status=202)
+            await api.run(ok=False)
+            if number == 1:
+                await api.ask("DELETE", "/api/v1/jobs/sync", status=204)
+        assert (await api.client.post("/api/v1/incidents/2/retry")).json()["started"] == 1
+        events = (await api.get("/api/v1/incidents/1/timeline"))["items"]
+    assert "retried" not in [event["kind"] for event in events]

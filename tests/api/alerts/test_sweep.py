@@ -8,7 +8,7 @@ import pytest
 from tests.api.harness import JOBS
 from tests.support import build
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import HOUR, MINUTE, NOW, SECOND, every
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tests.support.job_alerts import ONE_ATTEMPT, JobAlerts
 from tocsin.domain.alerts.incident_lifecycle import close_manually
 from tocsin.engine.maintenance.late_and_long_runs import OverrunDetector
@@ -81,16 +81,25 @@ async def test_the_failures_of_a_period_are_those_that_ended_within_it(lab):
     assert [run.id for run in found] == [middle.execution.id]
 
 
-async def test_each_monitor_alerts_at_its_own_next_miss_after_a_manual_close(api):
+@pytest.mark.parametrize("order", ["ab", "ba"])
+async def test_each_monitor_alerts_at_its_own_next_miss_after_a_manual_close(api, order):
     desk = await AlertDesk(api.store).open()
-    for name, hours in (("a", 2), ("b", 1), ("c", 3)):
+    for hours, name in enumerate(order, 1):
         await desk.monitor(name, schedule=every(hours * HOUR), grace=0)
     await desk.wait(3 * HOUR)
     for view in await desk.incidents():
         await api.store.change_incident(
             view.state.id, partial(close_manually, now=desk.clock.now())
         )
-    for names in ([], ["b"], ["a", "b"]):
+    for names in ([], [order[0]], ["a", "b"]):
         await api.store.reconcile_alerts(desk.clock.now(), full=False)
         assert sorted(itertools.chain(*(await desk.down()).values())) == names
-        await desk.wait(HOUR)
+        desk.clock.pass_by(HOUR)
+        await api.store.record_availability(desk.clock.now(), gap=DAY)
+
+
+async def test_a_rule_of_one_namespace_makes_no_job_of_another_late(lab):
+    await lab.put("rules/strict", late="10s")
+    await AlertDesk(lab.api.store).job("foreign", namespace="other")
+    await lab.wait(MINUTE)
+    assert await lab.api.store.count_open_incidents(None) == 0

@@ -51,3 +51,13 @@ async def test_only_an_editors_report_redefines_the_monitor_of_another_key(
                 f"{SYNC}/reports", json={"status": "succeeded", "monitor": {"grace": sent}}
             )
         assert (response.status_code, (await server.api.get(SYNC))["grace"]) == (status, grace)
+
+
+async def test_a_report_names_a_ping_id_that_it_cannot_change(api):
+    await ping_url(api)
+    response = await api.client.post(
+        f"{SYNC}/reports",
+        json={"status": "started", "error": "own", "monitor": {"ping_id": monitor().ping_id}},
+    )
+    assert response.json()["ignored_fields"] == ["monitor.ping_id"]
+    assert [stored["error"] for stored in (await api.get(f"{SYNC}/reports"))["items"]] == ["own"]

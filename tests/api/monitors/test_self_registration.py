@@ -498,3 +498,15 @@ def test_a_programs_own_timestamp_is_shown_unless_it_is_in_the_future(sent, show
 
 def test_a_blank_schedule_does_not_hide_another_field():
     assert extract_schedule({"schedule": " ", "cron": "@daily"}, NOW)[0] == "cron"
+
+
+@pytest.mark.parametrize(
+    ("scheduler_id", "is_accepted"),
+    [("x" * 200, True), ("x" * 201, False), (True, False)],
+    ids=["longest", "too long", "boolean"],
+)
+async def test_an_id_is_a_text_of_up_to_200_characters(api, scheduler_id, is_accepted):
+    response = await api.client.post(
+        "/schedulers/register", json=WHO | {"scheduler_id": scheduler_id}
+    )
+    assert (response.is_success, response.is_client_error) == (is_accepted, not is_accepted)

@@ -9,9 +9,12 @@ import pytest
 from tests.support.alert_desk import AlertDesk, delivered
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.support.engine_lab import turns
+from tests.support.monitors import report
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident_lifecycle import acknowledge_incident
 from tocsin.domain.alerts.notification import Notification, NotificationType
+from tocsin.domain.monitors.apply_report import apply_report
+from tocsin.domain.monitors.state import ReportStatus
 from tocsin.engine.notifier_port import NotificationError
 
 
@@ -316,3 +319,23 @@ async def test_a_channels_history_is_paged_from_the_newest_delivery(desk):
     [newest] = await desk.store.list_deliveries("default", "ops", limit=1)
     rest = await desk.store.list_deliveries("default", "ops", before=newest.id)
     assert [delivery.incident_number for delivery in (newest, *rest)] == [3, 2, 1]
+
+
+async def test_nothing_is_sent_until_the_clock_is_ready(desk):
+    sync = await desk.monitor("sync")
+    await desk.store.ingest_reports([(sync.id, report(ReportStatus.FAILED, NOW))], apply_report)
+    for ready in (False, True):
+        desk.clock.ready = ready
+        await desk.step()
+        assert bool(desk.news()) is ready
+
+
+async def test_a_failed_edit_marks_its_channel_as_failing_until_the_retry(desk):
+    await desk.fail("import")
+    desk.channels.broken["ops"] = NotificationError("503")
+    await desk.fail("import")
+    assert await desk.store.failing_channels("default") == {("default", "ops"): "503"}
+    desk.clock.pass_by(MINUTE)
+    [retry] = await desk.claim_messages()
+    await desk.store.record_attempt(retry, delivered(retry, desk.clock.now()))
+    assert await desk.store.failing_channels("default") == {}

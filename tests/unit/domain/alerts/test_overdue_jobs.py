@@ -14,7 +14,9 @@ from tocsin.domain.alerts.overdue_jobs import JobActivity, check_job
 from tocsin.domain.alerts.rules_and_silences import Rule
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
 from tocsin.domain.deferred.settings import Deferral
+from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.executions.model import Reason, State
+from tocsin.domain.executions.run_context import RunContext
 
 JOB = build.job("sync")
 LATER = NOW + DAY
@@ -189,3 +191,21 @@ def test_a_deferred_run_starts_when_its_worker_does(phase, error):
 )
 def test_an_outage_soon_after_another_postpones_deadlines_only_briefly(uptime, grace):
     assert grace_after_outage(outage(NOW + uptime, LATER), outage(NOW - HOUR, NOW)) == grace
+
+
+def test_a_job_with_an_unreadable_definition_still_misses_its_lost_period():
+    signal = check(
+        job=None,
+        allowance=Allowance(spec=None),
+        lost=LostPeriods(due=NOW, ended_at=NOW),
+        recent=[cancelled(0)],
+    ).signal
+    assert (signal.trouble, signal.at) == ("missed", NOW + MINUTE)
+
+
+@pytest.mark.parametrize(
+    ("wait", "until"), [(None, NOW), (ParentWait(since=NOW, until=NOW + HOUR), NOW + HOUR)]
+)
+def test_a_wait_for_parents_is_a_miss_five_minutes_after_its_end(wait, until):
+    signal = check(awaiting_parents=[build.execution(JOB, context=RunContext(wait=wait))]).signal
+    assert (signal.trouble, signal.at) == ("missed", until + 5 * MINUTE)

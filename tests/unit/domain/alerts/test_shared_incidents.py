@@ -7,7 +7,7 @@ import pytest
 
 from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW
-from tocsin.domain.alerts.grouping import GroupingInput, apply_signals
+from tocsin.domain.alerts.grouping import MAX_SUBJECTS, GroupingInput, apply_signals
 from tocsin.domain.alerts.incident import (
     Closing,
     Severity,
@@ -16,9 +16,14 @@ from tocsin.domain.alerts.incident import (
     causes_first,
     measure_downtime,
 )
-from tocsin.domain.alerts.incident_lifecycle import apply_rules, record_relapse, review_incident
-from tocsin.domain.alerts.incident_state import IncidentState
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RoutableChannel, Rule
+from tocsin.domain.alerts.incident_lifecycle import (
+    apply_rules,
+    next_review_time,
+    record_relapse,
+    review_incident,
+)
+from tocsin.domain.alerts.incident_state import IncidentMembership, IncidentState
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy, RoutableChannel, Rule, Silence
 from tocsin.domain.alerts.selectors import SubjectSelector
 from tocsin.domain.alerts.signal import Signal, SignalKind
 from tocsin.domain.alerts.subjects import SubjectInfo
@@ -196,3 +201,51 @@ def test_the_downtime_of_a_relapse_counts_each_moment_once(again, downtime):
 def test_subjects_that_cause_each_other_are_still_listed():
     subjects = subject("a", caused_by=("id-b",)), subject("b", caused_by=("id-a",)), subject("c")
     assert [listed.name for listed in causes_first(subjects)] == ["c", "a", "b"]
+
+
+def apply_to(state, signal, silences=()):
+    """Apply a signal while the job a is down in an incident."""
+    stored = GroupingInput(
+        subjects={
+            name: SubjectInfo(kind=SubjectKind.JOB, namespace="default", id=name, name=name)
+            for name in "ab"
+        },
+        memberships=[IncidentMembership(incident_id="1", subject=subject("a", id="a"))],
+        incidents=[state],
+        policies={"default": AlertPolicy(channels=OPS, silences=silences)},
+    )
+    return apply_signals([signal], stored, NOW, ids=iter([("2", 2)])).incidents
+
+
+@pytest.mark.parametrize(("subjects", "joined"), [(MAX_SUBJECTS - 1, "1"), (MAX_SUBJECTS, "2")])
+def test_a_child_does_not_join_a_full_incident(subjects, joined):
+    assert list(apply_to(replace(INCIDENT, subjects=subjects), down("b", blocked_by=("a",)))) == [
+        joined
+    ]
+
+
+@pytest.mark.parametrize(("silenced_until", "reminded_at"), [(None, 0), (NOW + HOUR, NOW)])
+def test_the_pause_of_a_silenced_job_is_announced_only_where_the_silence_holds_it_back(
+    silenced_until, reminded_at
+):
+    state = replace(INCIDENT, silenced_until=silenced_until)
+    after = apply_to(state, down("a", paused_by="strict"), (Silence(name="quiet"),))["1"]
+    assert (after.reminded_at, after.silenced_until) == (reminded_at, silenced_until)
+
+
+@pytest.mark.parametrize(
+    ("fields", "escalates"),
+    [
+        ({"notified_at": NOW, "escalate_at": NOW + HOUR}, True),
+        ({"notified_at": NOW}, False),
+        ({}, False),
+    ],
+    ids=["pending", "escalated", "unsent"],
+)
+def test_an_incident_of_version_0_1_is_reviewed_at_once_and_keeps_its_escalation(fields, escalates):
+    state, now = (
+        replace(INCIDENT, route=None, escalate_after=HOUR, escalate_to=("boss",), **fields),
+        NOW + DAY,
+    )
+    assert next_review_time(state, AlertPolicy(), now) == now
+    assert (review_incident(state, [], now).escalated_at == now) is escalates

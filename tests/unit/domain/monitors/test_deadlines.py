@@ -321,3 +321,17 @@ def test_an_outage_during_a_run_leaves_a_failed_monitor_down():
 def test_an_interval_is_neither_due_nor_missed_after_its_end():
     watching = Watching(every(HOUR, ends_at=NOW + 3 * HOUR)).succeed(NOW).look(NOW + DAY)
     assert (watching.state.misses, watching.state.check_at) == (3, None)
+
+
+def test_an_outage_excuses_a_run_again_after_any_result():
+    watching = Watching(longest_run=HOUR, failures=9)
+    for began in (NOW, NOW + DAY):
+        watching.start(began).look(began + 2 * HOUR, outage(began + 1, began + 2 * HOUR))
+        assert (watching.health, watching.signals) == ("unknown", [])
+        watching.fail(began + 2 * HOUR + MINUTE)
+
+
+def test_a_miss_does_not_wait_for_the_end_of_the_wait_after_an_outage():
+    watching = Watching(every(HOUR), outage_wait=DAY).succeed(NOW)
+    watching.look(NOW + 2 * HOUR, outage(NOW, NOW + 2 * HOUR)).look(NOW + 4 * HOUR)
+    assert [signal.trouble for signal in watching.signals] == ["missed"]

@@ -120,3 +120,11 @@ def test_a_clock_rewind_keeps_a_failure_and_an_earlier_miss():
 def test_a_clock_rewind_makes_nothing_due_during_a_pause():
     watching = Watching(NIGHTLY).pause(NOW + DAY).set_back(NOW + HOUR)
     assert (watching.health, watching.state.due_at) == (Health.PAUSED, None)
+
+
+@pytest.mark.parametrize(("ran_at", "due"), [(NOW + MINUTE, DUE + HOUR), (DUE, DUE + HOUR + DAY)])
+def test_a_delayed_run_is_judged_by_the_schedules_of_its_time(ran_at, due):
+    now = DUE + 5 * HOUR
+    watching = Watching(NIGHTLY).succeed(NOW).revise(DUE + MINUTE, schedule=None)
+    watching.revise(now, schedule=cron("0 3 * * *"))
+    assert watching.succeed(now, delay=now - ran_at).state.due_at == due
