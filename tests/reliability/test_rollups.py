@@ -82,8 +82,16 @@ class Story:
         await random.choice([desk.succeed, desk.succeed, desk.succeed, desk.fail, desk.pause])(name)
         if random.random() < 0.4 and await desk.incidents():
             await desk.by_hand(lambda one: acknowledge_incident(one, world.now, by="ana"))
-        await desk.wait(random.choice([3 * HOUR - world.now % HOUR, 200 * MINUTE + 7]))
+        await self.wait(random.choice([3 * HOUR - world.now % HOUR, 200 * MINUTE + 7]))
         await self.remember()
+
+    async def wait(self, millis: int) -> None:
+        """Let time pass, stopping for monitors but not for each review of an open incident."""
+        world, until = self.world, self.world.now + millis
+        while world.now < until:
+            stop = min(until, await world.store.next_monitor_check() or until)
+            world.desk.clock.pass_by(max(0, stop - world.now))
+            await world.desk.step()
 
     async def remember(self) -> None:
         await self.world.store._db.read(self.recount.copy)
