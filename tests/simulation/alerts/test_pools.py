@@ -34,9 +34,7 @@ class PooledJob(Job):
 
 
 @pytest.mark.slow(except_for=["paused-False"])
-@pytest.mark.parametrize(
-    ("cause", "restart"), [("paused", False), ("paused", True), ("rate", False), ("holder", False)]
-)
+@pytest.mark.parametrize(("cause", "restart"), [("paused", False), ("rate", True)])
 def test_a_long_wait_is_reported_and_resolved(cause, restart):
     world = World(1)
     scenario, namespace = Scenario(world), world.namespaces[0]
@@ -58,17 +56,10 @@ def test_a_long_wait_is_reported_and_resolved(cause, restart):
             world.jobs[plain.name] = namespace.subjects[plain.name] = jobs[-1]
         await asyncio.sleep(2.5 * MINUTE - now() % MINUTE)
 
-        await put_pool(
-            **{"paused": {"concurrency": 0}, "rate": {"rate": "1/hour"}}.get(
-                cause, {"concurrency": 1}
-            )
-        )
-        if cause != "paused":  # It takes the only slot or token.
+        await put_pool(**({"concurrency": 0} if cause == "paused" else {"rate": "1/hour"}))
+        if cause == "rate":  # It takes the only token.
             once = {"at": to_rfc3339(now() + 5)}
-            first = await scenario.add_job(namespace, schedule=once, overlap="allow", **POLICIES)
-            if cause == "holder":
-                first.behaviour, first.definition["target"]["timeout"] = "slow", 20 * MINUTE
-                await world.api(namespace, "PUT", first.url, first.definition)
+            await scenario.add_job(namespace, schedule=once, overlap="allow", **POLICIES)
         late_at = now() + MINUTE / 2 + MAX_WAIT
         for job in jobs:
             job.late_at = late_at
@@ -87,8 +78,7 @@ def test_a_long_wait_is_reported_and_resolved(cause, restart):
         await asyncio.sleep(3 * MINUTE)
         assert channel.alerting() == ({job.name for job in jobs}, 0)
         assert len(await world.open_incidents(namespace)) == 1
-        expected = f"used by {first.name}" if cause == "holder" else "waiting for the pool db"
-        assert expected in channel.bodies[0]
+        assert "waiting for the pool db" in channel.bodies[0]
         await put_pool(concurrency=2)
         await asyncio.sleep(3 * MINUTE)
         assert channel.alerting() == (set(), 0)

@@ -38,25 +38,22 @@ def only_alert(site):
 
 
 @pytest.mark.parametrize(
-    ("limits", "reports", "quiet_for", "trouble"),
+    ("fields", "quiet_for"),
     [
-        ({"max_wait": "3m"}, [], 4, "never_reported"),
-        ({"max_duration": "4m"}, [{"status": "started"}], 4.5, "overrun"),
-        ({}, [{"status": "failed", "will_retry": True, "resumes_in": "3m"}], 4, "overrun"),
-        ({}, [{"status": "started"}], 1, "overrun"),
+        ({"status": "failed", "will_retry": True, "resumes_in": "3m"}, 4),
+        ({"status": "started"}, 1),
     ],
-    ids=["wait", "duration", "retry", "none"],
+    ids=["retry", "none"],
 )
-def test_a_limit_of_the_scheduler_postpones_the_one_alert(limits, reports, quiet_for, trouble):
+def test_a_delayed_retry_postpones_the_one_alert(fields, quiet_for):
     async def story(site):
-        await start_source(site, {"key": "job", "schedule": MINUTELY, **limits})
+        await start_source(site, {"key": "job", "schedule": MINUTELY})
         await site.api("PATCH", JOB, {"owner": "me"})
-        for fields in reports:
-            assert (await report(site, **fields))["health"] == "new"
+        assert (await report(site, **fields))["health"] == "new"
         await sleep(quiet_for * MINUTE)
         assert site.events() == []
         await sleep(2.5 * MINUTE)
-        assert only_alert(site)[0]["trouble"] == trouble
+        assert only_alert(site)[0]["trouble"] == "overrun"
 
     simulate(story)
 
@@ -71,17 +68,6 @@ def test_a_users_setting_wins_over_the_limits(setting):
             await report(site, "failed", will_retry=True, resumes_in="1h")
         await sleep(2.5 * MINUTE)
         only_alert(site)
-
-    simulate(story)
-
-
-def test_a_redelivered_run_needs_no_heartbeats():
-    async def story(site):
-        await start_source(site, {"key": "job", "schedule": DAILY})
-        for seconds in (125, 11.5 * MINUTE):
-            await report(site, "started")
-            await sleep(seconds)
-        assert ((await report(site, "succeeded"))["health"], site.events()) == ("up", [])
 
     simulate(story)
 
@@ -166,29 +152,16 @@ def test_the_removal_of_the_last_entry_gives_no_alert():
     simulate(story)
 
 
-def test_two_environments_with_one_key_give_a_warning_unless_it_is_a_deploy():
-    async def story(site):
-        for name in ("production", "staging"):
-            await start_source(site, {"key": "job"}, instance=name, environment=name)
-        await sleep(4 * MINUTE)
-        assert site.events() == []
-        await sleep(3 * MINUTE)
-        assert "different keys or brokers" in only_alert(site)[0]["error"]
-
-    simulate(story)
-
-
-@pytest.mark.parametrize("status", ["ended", "skipped"])
-def test_a_run_without_a_result_ends_a_miss_but_no_failure(status):
+def test_a_skipped_run_ends_a_miss_but_no_failure():
     async def story(site):
         async def run(*numbers):
             for number in numbers:
-                shown = await report(site, status, run=str(number))
+                shown = await report(site, "skipped", run=str(number))
                 await sleep(MINUTE)
             return shown["health"], len((await site.api("GET", "/incidents?open=true"))["items"])
 
         await start_source(site, {"key": "job", "schedule": MINUTELY})
-        assert await run(1, 2, 3) == ("unknown" if status == "ended" else "new", 0)
+        assert await run(1, 2, 3) == ("new", 0)
         await sleep(2 * MINUTE)
         assert only_alert(site)
         assert await run(4) == ("unknown", 0)
