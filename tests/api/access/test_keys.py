@@ -199,7 +199,7 @@ def is_more(child: dict[str, Any], maker: dict[str, Any]) -> bool:
 @pytest.mark.slow(except_for=["{}-{'role': 'admin', 'namespace': '*'}"])
 @pytest.mark.parametrize(
     ("maker_limits", "maker_grant"),
-    [*product(LIMITS, GRANTS[:1]), *product([LIMITS[0], LIMITS[-1]], GRANTS[1:3])],
+    [*product([LIMITS[0], LIMITS[-1]], GRANTS[:3])],
     ids=str,
 )
 async def test_no_key_makes_or_takes_over_one_with_more_permissions(

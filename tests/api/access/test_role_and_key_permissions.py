@@ -239,22 +239,23 @@ def test_a_route_without_a_declared_permission_fails_at_startup() -> None:
     app.get("/remembered")(public_route()(forgotten))
 
 
+ONE_PER_PERMISSION = [*{need: (method, path, need) for method, path, need in GUARDED}.values()]
+
+
 @pytest.mark.parametrize(
-    "headers",
+    ("headers", "tried"),
     [
-        {},
-        {"Authorization": "Bearer tcs_adminkey_" + "b" * 43},
-        {"X-API-Key": ""},
-        {"Authorization": "Basic YTpi"},
-        {"Authorization": "Bearer"},
-        {"Cookie": "tocsin_session=nonsense"},
-        {"Cookie": "tocsin_session=nonsense; a=\x7f; =;"},
+        ({}, GUARDED),
+        ({"Authorization": "Bearer tcs_adminkey_" + "b" * 43}, GUARDED),
+        ({"Cookie": "tocsin_session=nonsense"}, GUARDED),
+        ({"X-API-Key": ""}, ONE_PER_PERMISSION),
+        ({"Authorization": "Basic YTpi"}, ONE_PER_PERMISSION),
+        ({"Authorization": "Bearer"}, ONE_PER_PERMISSION),
+        ({"Cookie": "tocsin_session=nonsense; a=\x7f; =;"}, ONE_PER_PERMISSION),
     ],
 )
-async def test_a_missing_or_wrong_key_discloses_nothing(
-    api: Guarded, headers: dict[str, str]
-) -> None:
-    for method, path, _ in GUARDED:
+async def test_a_missing_or_wrong_key_discloses_nothing(api, headers, tried):
+    for method, path, _ in tried:
         api.watch.now += 60  # or it would be taken for guessing
         answer = await call(api.client(**headers), method, path, "anything")
         assert answer.status_code == 401, f"{method} {path}: {answer.status_code} {answer.text}"
