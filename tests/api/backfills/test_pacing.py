@@ -4,6 +4,9 @@ import pytest
 
 from tests.api.periods.actions import advance, backfill, mark, post, progress
 from tests.api.periods.chain import NIGHTLY, finish_runs, local, on_day
+from tests.support.engine_lab import ManualClock
+from tocsin.cluster.bus import Bus
+from tocsin.engine.maintenance.backfills import BackfillStarter
 
 __all__ = ["local"]
 
@@ -107,3 +110,23 @@ async def test_a_descendant_follows_if_any_of_its_parents_has_a_period_in_the_ra
     await mark(local, "jobs/report", "done", 10)
     preview = await post(local, "load/backfills:preview", **days, downstream=True, all=True)
     assert preview["downstream"] == {"mondays": 1, "report": 2}
+
+
+async def test_no_backfill_starts_before_the_clock_is_ready(local):
+    await local.job("load", NIGHTLY)
+    await backfill(local, "load", 10)
+    clock = ManualClock()
+    clock.wall = local.api.clock.now
+    starter = BackfillStarter(store=local.api.store, clock=clock, bus=Bus())
+    for ready, started in ((False, []), (True, ["load"])):
+        clock.ready = ready
+        await starter.step(clock.now())
+        assert await local.go() == started
+
+
+async def test_a_backfill_leaves_out_a_custom_period_that_a_trigger_has_done(local):
+    await local.job("load", NIGHTLY, params={"mode": {"default": "delta"}})
+    await backfill(local, "load", 10, params={"mode": "full"})
+    await post(local, "load/trigger", fire_time="2027-01-10", params={"mode": "full"})
+    await local.go()
+    assert await finish_runs(local) == []

@@ -1,6 +1,8 @@
 """Marks, triggers and edits of a single job, and the undone work that they leave."""
 
-from tests.api.harness import JOBS
+import pytest
+
+from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.periods.actions import mark, post
 from tests.api.periods.chain import NIGHTLY, ONCE, local, states
 from tests.support import build
@@ -77,3 +79,42 @@ async def test_a_list_has_the_times_of_each_schedule_while_it_applied(local):
     await local.go("13T12:00")
     listed = await states(local, "bill", to="2027-01-20")
     assert [time for time, _, _ in listed] == ["13T02:00", "12T01:00"]
+
+
+@pytest.mark.parametrize("done", [False, True])
+async def test_a_failed_extra_run_is_retried_unless_it_tried_a_failed_period(local, done):
+    await local.job("bill", NIGHTLY, track="every", **ONCE)
+    await run_at(local, "12T01:00", ok=not done)
+    await local.go("12T02:00")
+    await post(local, "bill/trigger", fire_time="2027-01-12")
+    await run_at(local, None, ok=done)
+    await local.go("12T03:00")
+    extra = await post(local, "bill/trigger")
+    await run_at(local, None, ok=False)
+    await local.go("12T04:00")
+    day = {"since": "2027-01-12T00:00:00Z", "until": "2027-01-12T04:00:00Z"}
+    await local.api.client.post(f"{EXECUTIONS}:retry", json=day)
+    (retried,) = [run["retry_of"] for run in await local.runs("bill") if run["retry_of"]]
+    assert (retried == extra["id"]) is done
+
+
+@pytest.mark.parametrize(("moved", "total"), [(False, 1), (True, 0)])
+async def test_a_one_off_job_is_repaired_unless_its_run_has_moved(local, moved, total):
+    await local.job("bill", schedule={"at": "2027-01-12T01:00:00Z"}, **ONCE)
+    await run_at(local, "12T01:00", ok=False)
+    if moved:
+        await local.patch("bill", schedule={"at": "2027-01-13T01:00:00Z"})
+    assert (await post(local, "bill/repairs:preview"))["total"] == total
+
+
+async def test_an_earlier_success_recovers_no_job_while_one_later_period_is_open(local):
+    await local.job("bill", NIGHTLY, overlap="allow", **ONCE)
+    for day in (12, 13, 14):
+        await local.go(f"{day}T01:00")
+    oldest, *later = local.running.pop("bill")
+    await local.go("14T02:00")
+    await post(local, "bill/trigger", fire_time="2027-01-13")
+    await run_at(local, None, ok=True)
+    now = local.api.clock.now
+    await local.api.record(*(build.fail(claim, now) for claim in later), build.succeed(oldest, now))
+    assert await local.incidents() == [{"bill": "failed"}]

@@ -145,3 +145,47 @@ async def test_a_failed_standby_is_not_repeated_after_its_original_has_run(site,
     await (post(site, "copy/repairs") if remedy == "repair" else backfill(site, "copy", 12))
     assert await advance(site) == []
     assert await states(site, "copy") == [("12T01:00", "waived", "not_needed")]
+
+
+async def test_all_standbys_together_stand_in_for_a_monitor_with_an_interval(local):
+    await local.monitor("feed", schedule={"every": "1h"}, grace="10m")
+    for name in ("copy", "index"):
+        await local.job(name, after=[STANDBY])
+    await local.job("load", "5 13 * * *", after=[FEED])
+    await local.go("11T13:00")
+    assert await local.go("11T13:10") == ["copy", "index"]
+    assert await local.end("copy") + await local.go() == []
+    assert await local.end("index") + await local.go() == ["load"]
+
+
+async def test_one_earlier_run_that_goes_on_keeps_the_standby_from_starting(site):
+    await site.api.ask("PATCH", f"{MONITORS}/feed", json={"longest_run": "6h"})
+    await site.job("copy", after=[STANDBY])
+    for time, run in (("11T18:00", "stuck"), ("11T22:00", "busy")):
+        await site.go(time)
+        await site.report("feed", "started", run=run)
+    assert await miss_night(site) == []
+
+
+async def test_a_time_that_only_the_new_schedule_has_was_not_missed(site):
+    await site.job("mail", "0 3 * * *", after=[FEED], misfire={"policy": "skip"})
+    await site.go("12T12:00")
+    await site.api.ask("PATCH", f"{MONITORS}/feed", json={"schedule": {"cron": "0 2 * * *"}})
+    await site.go("13T12:00")
+    assert (await grid(site, "mail"))["feed"] == ["schedule_changed", "missed"]
+
+
+async def test_a_repair_does_not_run_a_standby_that_was_skipped(site):
+    await site.job("copy", after=[STANDBY])
+    await post(site, "copy/skip")
+    await miss_night(site)
+    plan = await post(site, "load/repairs:preview")
+    assert (steps(plan), [left["job_name"] for left in plan["remaining"]]) == ([], ["load"])
+
+
+async def test_a_failed_standby_is_backfilled_while_its_original_is_missing(site):
+    await site.job("copy", after=[STANDBY], **ONCE)
+    await miss_night(site)
+    await site.end("copy", ok=False)
+    await backfill(site, "copy", 12)
+    assert await advance(site) == ["copy"]

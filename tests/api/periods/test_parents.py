@@ -163,3 +163,33 @@ async def test_a_period_that_never_waited_pairs_by_the_schedule_of_its_time(loca
     await local.patch("dump", schedule={"cron": "30 1 * * *"})
     await post(local, "load/repairs", periods=[{"period": "2027-01-12"}])
     assert await finish_runs(local) == [*on_day(12, "dump"), ("load", instant("12T02:00"))]
+
+
+async def test_a_retried_child_outwaits_its_limit_for_its_parents_retry(local):
+    await create_chain(local)
+    await run_night(local, 12, failing="dump")
+    (incident,) = (await local.api.get("/api/v1/incidents"))["items"]
+    await local.api.client.post(f"/api/v1/incidents/{incident['id']}/retry", json={})
+    assert await local.go("12T03:01") == ["dump"]
+    await local.go("12T09:00")
+    assert await local.end("dump") == ["purge"]
+
+
+async def test_a_repair_finds_the_failed_run_of_an_unscheduled_parent(local):
+    await local.job("upload", **ONCE)
+    await local.job("load", NIGHTLY, after=["upload"], wait="1h")
+    await post(local, "upload/trigger")
+    await run_night(local, 12, failing="upload")
+    await post(local, "load/repairs")
+    assert [name for name, _ in await finish_runs(local)] == ["upload", "load"]
+
+
+async def test_a_repair_gives_up_an_unscheduled_child_when_its_parent_fails_again(local):
+    await local.job("build", **ONCE)
+    await local.job("ship", after=["build"])
+    await post(local, "build/trigger")
+    await local.go()
+    await local.end("build", ok=False)
+    await post(local, "build/repairs")
+    await finish_runs(local, failing="build")
+    assert await local.outcomes("ship") == []

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.dependencies.driver import instant
-from tests.api.periods.actions import grid, mark, post
+from tests.api.periods.actions import advance, backfill, grid, mark, post
 from tests.api.periods.chain import (
     NIGHTLY,
     ONCE,
@@ -12,6 +12,7 @@ from tests.api.periods.chain import (
     on_day,
     run_night,
 )
+from tests.support import build
 
 __all__ = ["local"]
 
@@ -79,3 +80,58 @@ async def test_a_repaired_window_releases_the_child_of_a_period_that_never_ran(l
     assert await finish_runs(local) == on_day(13, "sync") + on_day(12, "report") + on_day(
         13, "report"
     )
+
+
+async def test_a_late_window_leaves_out_what_a_trigger_has_done(local):
+    await local.job("load", NIGHTLY, **ONCE)
+    await local.job("sync", after=["load"], wait="1h", **WINDOWED)
+    for time, inputs in (("11T14:00", {}), ("11T15:00", {"body": {"only": "eu"}})):
+        await local.go(time)
+        await post(local, "sync/trigger", **inputs)
+        await local.go()
+        await local.end("sync")
+    await run_night(local, 12, failing="load")
+    await run_night(local, 13)
+    await post(local, "sync/trigger", fire_time="2027-01-12")
+    await local.go()
+    assert since(local) == instant("11T14:00")
+
+
+@pytest.mark.parametrize(("marked", "start"), [((), "11T01:00"), ((12, 13), "13T01:00")])
+async def test_the_repair_of_an_uncertain_window_begins_after_its_marked_periods(
+    local, marked, start
+):
+    await local.job("sync", NIGHTLY, delivery="at_most_once", **WINDOWED)
+    await local.go("14T01:30")
+    await local.api.record(
+        build.fail(local.running["sync"].pop(), local.api.clock.now, http_status=504)
+    )
+    await local.go("14T02:00")
+    for day in marked:
+        await mark(local, "jobs/sync", "done", day)
+    await post(local, "sync/repairs", periods=[{"period": "2027-01-14"}])
+    await advance(local)
+    assert since(local) == instant(start)
+
+
+async def test_a_backfill_repeats_a_period_of_the_present_schedule(local):
+    await local.job("sync", NIGHTLY, **WINDOWED)
+    await run_night(local, 12)
+    await local.patch("sync", schedule={"cron": "0 1 5,12 * *"})
+    await local.go("12T04:00")
+    await backfill(local, "sync", 12, all=True)
+    await advance(local)
+    assert since(local) == instant("05T01:00")
+
+
+@pytest.mark.parametrize(("skipped", "left"), [(13, []), (14, ["sync", "report"])])
+async def test_a_repair_covers_only_skips_before_its_last_window(local, skipped, left):
+    await local.job("sync", NIGHTLY, **WINDOWED)
+    await local.job("report", NIGHTLY, after=["sync"], wait="1h")
+    for day in (12, 13, 14):
+        if day == skipped:
+            await post(local, "sync/skip")
+        if await local.go(f"{day}T01:00"):
+            await local.end("sync", ok=False)
+    plan = await post(local, "report/repairs:preview")
+    assert [entry["job_name"] for entry in plan["remaining"]] == left

@@ -797,3 +797,14 @@ def test_a_stray_claim_starts_adoption_at_once() -> None:
         await bench.stop()
 
     play(story)
+
+
+def test_nothing_is_claimed_before_the_clock_is_ready():
+    async def story():
+        bench = FireBench()
+        await bench.join(target_job("due"))
+        bench.clock.ready = False
+        await bench.step()
+        assert bench.store.requests == []
+
+    play(story)

@@ -112,3 +112,16 @@ def test_requests_follow_a_clock_that_is_set_back(overlap):
         assert await bench.step() == {"soon"}
 
     play(story)
+
+
+@pytest.mark.parametrize("overlap", [Overlap.ALLOW, Overlap.SKIP])
+def test_work_that_found_no_room_is_read_again(overlap):
+    async def story():
+        bench = await Overload(max_held=4).start(job("later", at(NOW + 100), overlap=overlap))
+        bench.clock.pass_by(200)
+        bench.dispatcher.capacity.reserve_unconfirmed(4 if overlap is Overlap.SKIP else 3)
+        assert await bench.step() == set()
+        bench.dispatcher.capacity.clear()
+        assert await bench.step() == {"later"}
+
+    play(story)

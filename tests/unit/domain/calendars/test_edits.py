@@ -8,7 +8,7 @@ from tests.support.build import HOUR, NOW, job
 from tests.support.monitors import monitor
 from tests.unit.domain.schedule.office import at, closing, schedule
 from tocsin.domain.calendars.dates import DateRange, remove_days
-from tocsin.domain.calendars.edits import edit_job, edit_monitor
+from tocsin.domain.calendars.edits import edit_job, edit_monitor, find_postponed_run
 from tocsin.domain.calendars.model import Calendar, Holidays
 from tocsin.domain.monitors.model import Health
 from tocsin.domain.monitors.state import MonitorState
@@ -93,3 +93,18 @@ def test_removing_days_leaves_the_rest_of_a_range(removed, left):
 def test_a_calendar_ends_with_its_holidays_or_its_own_date(until, known):
     holidays = Holidays(weekend=frozenset(), closed={}, workdays=frozenset(), until=100, library="")
     assert Calendar(holidays=holidays, until=until).last_known_day == known
+
+
+@pytest.mark.parametrize(
+    ("times", "was", "due", "postponed"),
+    [
+        (PAYDAY, WEDNESDAY, THURSDAY, WEDNESDAY),
+        (PAYDAY, THURSDAY, IN_MAY, None),
+        (PAYDAY, None, THURSDAY, None),
+        (PAYDAY, WEDNESDAY, None, None),
+        (schedule("0 7 22 * *"), WEDNESDAY, THURSDAY, None),
+    ],
+)
+def test_only_an_outstanding_run_that_a_calendar_moves_is_postponed(times, was, due, postponed):
+    before, after = (MonitorState(since=NOW, due_at=time) for time in (was, due))
+    assert find_postponed_run(monitor("payroll", times), before, after, WEDNESDAY) == postponed

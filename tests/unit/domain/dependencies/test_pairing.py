@@ -3,11 +3,13 @@
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, at, cron, job
-from tests.support.monitors import monitor, report
+from tests.support.monitors import Watching, monitor, report
+from tests.unit.domain.schedule import office
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Parent
 from tocsin.domain.dependencies.pairing import (
     LinkedParent,
+    find_monitor_results,
     find_need,
     find_past_results,
     find_standby_time,
@@ -39,3 +41,23 @@ def test_an_ignored_success_counts_only_as_a_run_of_the_periods_that_it_spans():
     ignored = report(ReportStatus.SUCCEEDED, NOW + 70 * MINUTE, duration=HOUR, ignored=True)
     results = {result.period: result.succeeded for result in find_past_results(FEED, [ignored])}
     assert results == {NOW: False, NOW + HOUR: False}
+
+
+@pytest.mark.parametrize(
+    ("when_closed", "period"),
+    [("next", "04-25T07:00"), ("skip", "03-25T07:00"), (None, "04-25T07:00")],
+)
+def test_a_postponed_run_is_needed_instead_of_the_one_before(when_closed, period):
+    due = office.at("04-25T07:00")
+    payroll = monitor("payroll", office.schedule("0 7 25 * *", when_closed))
+    parent = LinkedParent(
+        kind=SubjectKind.MONITOR, id="1", subject=payroll, rescheduled_at=due + 1, last_period=due
+    )
+    need = find_need(job("mail", HOURLY, after=(Parent(name="payroll"),)), 0, parent, due + HOUR)
+    assert (need.period, need.since) == (office.at(period), due)
+
+
+def test_a_success_does_not_count_for_a_later_run_that_goes_on():
+    watching = Watching(HOURLY).start(NOW, "a").start(NOW + 1, "b").start(NOW + HOUR, "c")
+    results = find_monitor_results(FEED, watching.succeed(NOW + HOUR + MINUTE, "a").state)
+    assert [result.period for result in results if result.succeeded] == [NOW]

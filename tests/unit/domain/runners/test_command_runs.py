@@ -6,7 +6,7 @@ import pytest
 
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
 from tests.unit.domain.runners.fleet import TARGET, ask, backup, offered, runner, statuses
-from tocsin.domain.alerts.rules_and_silences import AlertPolicy
+from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule
 from tocsin.domain.deferred.attempts import WorkerResult, cancel
 from tocsin.domain.deferred.timeouts import check_timeouts
 from tocsin.domain.executions.model import Reason
@@ -117,3 +117,9 @@ def test_a_warning_names_three_runners_that_lack_the_command(names, named):
 )
 def test_a_job_that_has_ended_needs_no_runner(status, wanted):
     assert wanted_command(backup(status=JobStatus(status))) == wanted
+
+
+@pytest.mark.parametrize(("run", "overran"), [(ON_A, True), (DONE_ON_A, False)])
+def test_waiting_for_a_runner_is_an_overrun_only_while_another_is_at_work(run, overran):
+    policy = AlertPolicy(rules=(Rule(longest=10 * SECOND),))
+    assert check_timeouts(run, policy, 0, NOW + 30 * SECOND).attempt.overran is overran

@@ -10,7 +10,7 @@ from tests.support.drive import add
 from tests.support.engine_lab import play
 from tests.support.stores import InMemory
 from tocsin.domain.claims.misfire_and_overlap import Timer, first_timer
-from tocsin.domain.claims.zone_changes import activate_zone_rules
+from tocsin.domain.claims.zone_changes import TimerReplanner, activate_zone_rules
 from tocsin.domain.instant import Millis, parse_instant
 from tocsin.domain.jobs.model import Job
 from tocsin.domain.schedule import parse_schedule
@@ -187,3 +187,12 @@ def first_by(rules: ZoneRules, of: Job, after: Millis) -> Timer:
     activate_zone_rules(present)
     assert timer is not None
     return timer
+
+
+def test_a_time_that_only_the_old_rules_skip_gets_its_own_instant():
+    before, night = edition("2030a", "Europe/Berlin"), parse_instant("2027-03-28T00:00:00Z")
+    activate_zone_rules(AHEAD)
+    timer = TimerReplanner(before).replan_timer(
+        casablanca("30 2 * * *"), night + HOUR, now=night, late=False
+    )
+    assert timer.fire_at == parse_instant("2027-03-28T01:30:00Z")
