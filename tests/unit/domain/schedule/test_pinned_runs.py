@@ -75,12 +75,12 @@ def test_a_skip_follows_an_edited_schedule_unless_its_run_merges(expression, ski
 
 
 @pytest.mark.parametrize(("hour", "runs"), [(9, []), (19, [at("04-25T19:00")])])
-def test_catching_up_a_moved_run_repeats_no_other_day_at_its_new_time(hour, runs):
+def test_catching_up_a_moved_run_adds_no_past_time_of_another_day(hour, runs):
     old = schedule("0 20 23,25 * *", "next", (3, 4))
     new = schedule(f"0 {hour} 23,25 * *", "previous", (3, 4))
     edited = pin_due_runs(old, new, at("04-25T12:00"))
     assert edited.overdue == at(f"04-22T{hour:02}:00")
-    assert list(edited.schedule.between(at("04-25T12:00"), at("05-01T00:00"))) == runs
+    assert list(edited.schedule.between(edited.overdue + 1, at("05-01T00:00"))) == runs
 
 
 def test_a_new_time_does_not_repeat_yesterdays_moved_run():
