@@ -1,15 +1,18 @@
 """Sign-ins and cached keys when a provider's responses disagree, fail or change."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 from urllib.parse import parse_qsl, urlsplit
 
 import pytest
 from joserfc import jwt
 from joserfc.jwk import ECKey
+from msgspec import structs
 
 from tests.support.build import HOUR, NOW
 from tests.support.service import Answer, answering
 from tests.support.stores import InMemory
+from tocsin.domain.access.sso_role_rules import parse_role_rules
 from tocsin.domain.access.sso_users import Identity
 from tocsin.node.settings import Settings
 from tocsin.node.sso import make_sso
@@ -171,3 +174,12 @@ async def test_keys_outlast_an_outage_of_less_than_a_day(provider):
     provider.elapsed = 86_400
     with pytest.raises(ProviderUnavailable):
         await provider.sso.user_from_jwt(provider.sign())
+
+
+async def test_a_session_of_a_former_main_issuer_has_no_user(provider):
+    sso = replace(provider.sso, rules=parse_role_rules("viewer@shop:iss~=* && groups=shop"))
+    provider.sso = sso
+    del provider.metadata["userinfo_endpoint"]
+    identity = await provider.sign_in()
+    assert sso.user_from_session(identity)
+    assert sso.user_from_session(structs.replace(identity, issuer="https://former.test")) is None

@@ -15,6 +15,7 @@ from tests.security.sso import JOB, ROLES, SESSION
 from tests.support.process import now_ms
 from tests.support.stores import InMemory
 from tocsin.api.auth.authenticator import KeyAuthenticator
+from tocsin.domain.access.sso_role_rules import parse_role_rules
 from tocsin.node.settings import Settings
 from tocsin.node.sso import check_role_rules, make_sso
 from tocsin.services.access.oidc_provider import OidcProvider
@@ -391,3 +392,14 @@ def test_a_rule_about_groups_at_google_is_reported():
             oidc_issuer="https://accounts.google.com", oidc_roles="viewer@*:hd=a.com && groups=b"
         )
     assert [entry["reason"] for entry in logged] == ["Google sends no groups; use hd or email"]
+
+
+def test_an_issuer_must_meet_every_condition_about_it():
+    [rule] = parse_role_rules("viewer@shop:iss~=https://* && iss~=*.example.com")
+    assert [rule.applies_to(issuer, main=GITHUB) for issuer in (MAIN, GITHUB)] == [True, False]
+
+
+async def test_an_unconfirmed_address_is_the_cause_if_any_rule_names_it():
+    sso = configure(oidc_roles="viewer@*:email=a@example.com, viewer@*:email=b@example.com")
+    with pytest.raises(NoRole, match="email_verified"):
+        await user_of(sso, {"email": "b@example.com", "hasgroups": True})

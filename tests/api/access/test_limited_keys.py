@@ -5,6 +5,8 @@ import pytest
 from tests.api.harness import EXECUTIONS, JOBS
 from tests.api.resources.plans import API, job, send
 from tests.api.runners.commands import RUNNERS, CommandLab
+from tocsin.domain.access.permissions import Grant, Role
+from tocsin.services.common.scope import CallerScope
 
 MINE = {"tags": ["mine"]}
 
@@ -84,3 +86,14 @@ async def test_a_viewers_plan_reads_no_source_of_a_secret(site):
     for client, action in ((await site.server.of(), "create"), (site.admin, "refuse")):
         plan = await send(client, "plan", secrets=secrets, jobs=jobs)
         assert [step["action"] for step in plan["steps"]] == [action] * 2
+
+
+async def test_advice_names_only_the_visible_monitors(site):
+    for name in ("mine", "other"):
+        await site.admin.put(f"{API}/monitors/{name}", json={"tags": [name]})
+    scope = CallerScope(grant=Grant(role=Role.VIEWER, tags=frozenset({"mine"})))
+    advice = "It needs the monitor mine, the monitor other and the monitor gone first."
+    shown = await site.api.context.services.hidden_parents.with_scope(scope).conceal(
+        {"advice": advice}
+    )
+    assert shown["advice"] == "It needs the monitor mine, a hidden parent and a parent first."

@@ -245,3 +245,12 @@ async def test_more_is_reported_only_beyond_the_limit(api, monkeypatch, limit, m
     await fail(api, "import", 2)
     result = await retry(api, dry_run=True)
     assert (result["found"], result["more"]) == (limit, more)
+
+
+async def test_a_search_that_reaches_its_limit_reports_more(api, monkeypatch):
+    await fail(api, "import", 2)
+    await retry_one(api, (await api.get(EXECUTIONS))["items"][-1]["id"])
+    for limit in ("MAX_SCANNED", "MAX_RETRIED"):
+        monkeypatch.setattr(f"tocsin.services.executions.manual_retries.{limit}", 1)
+    result = await retry(api, dry_run=True)
+    assert (result["found"], result["more"]) == (0, True)

@@ -4,6 +4,7 @@ import asyncio
 import json
 
 import pytest
+from msgspec.structs import replace
 from sqlalchemy import func, select
 
 from tests.api.executions.deferred import BEATING, Lab, NodeDied, lab
@@ -14,6 +15,7 @@ from tocsin.domain.deferred.attempts import Phase, WorkerResult, assign_worker, 
 from tocsin.domain.deferred.settings import Deferral, OnSilence
 from tocsin.domain.instant import DAY, HOUR, MINUTE, SECOND
 from tocsin.domain.targets.http import HttpTarget
+from tocsin.services.executions.masking import encrypt_tokens
 from tocsin.store.sql.deferred.tables import deferred_attempts
 from tocsin.store.sql.executions.tables import output_chunks
 from tocsin.store.sql.maintenance import retention
@@ -451,3 +453,16 @@ async def test_a_split_character_is_joined_without_a_master_key_and_a_gap_is_kep
         for offset, byte in enumerate("é".encode(), 5):
             await lab.report("output", params={"offset": offset}, content=bytes([byte]))
         assert await lab.output(execution) == "<5>é"
+
+
+async def test_an_access_token_that_the_target_got_is_masked_in_its_output(api):
+    lab = Lab(api)
+    await lab.create(BEATING)
+    run = await api.store.get_run(await lab.trigger(), 1)
+    run = replace(
+        run, attempt=replace(run.attempt, encrypted_tokens=encrypt_tokens(["ya29.x"], "url"))
+    )
+    masker = await api.context.services.deferred.build_masker(run, "url")
+    for chunk in (b"got ya2", b"9.x\n"):
+        run = masker.append(run, chunk, None)
+    assert "".join(part.text for part in run.output) == "got [secret]\n"

@@ -341,3 +341,8 @@ class TestCapacity:
             patch = {"description": "x" * 1_000}
             await api.ask("PATCH", f"{JOBS}/{job['id']}", status=507, json=patch)
             assert (await api.get(f"{JOBS}/{job['id']}"))["version"] == 1
+
+
+async def test_a_batch_may_be_as_large_as_its_limit(store):
+    async with serving(store, max_batch=2) as api:
+        await api.ask("POST", f"{JOBS}:batch", status=201, json={"jobs": [JOB, JOB]})

@@ -416,3 +416,12 @@ async def test_a_standby_needs_a_schedule_if_its_first_parent_has_none(api):
     )
     standby = JOB | {"schedule": None, "after": ["manual", {"monitor": "feed", "on": "missed"}]}
     assert await api.problems("POST", JOBS, json=standby) == [("schedule", "required")]
+
+
+@pytest.mark.parametrize(("limit", "more"), [(1, True), (2, False)])
+async def test_more_children_are_reported_only_beyond_the_limit(api, monkeypatch, limit, more):
+    monkeypatch.setattr("tocsin.services.jobs.dependencies.MAX_LISTED_CHILDREN", limit)
+    for name, after in (("root", []), ("a", ["root"]), ("b", ["root"])):
+        await api.create(name=name, after=after)
+    relatives = await api.context.services.jobs.list_relatives("root")
+    assert (len(relatives.children), relatives.more_children) == (limit, more)

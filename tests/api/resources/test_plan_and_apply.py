@@ -23,6 +23,7 @@ from tests.support.stores import InMemory
 from tocsin.domain.resources.kinds import CONFIGURATION_KINDS, plural
 from tocsin.services.common.documents import DocumentService
 from tocsin.services.resources.configuration_handlers import PoolHandler
+from tocsin.services.resources.draft import DraftStore
 from tocsin.store.port import StorageLimits
 
 
@@ -431,3 +432,15 @@ async def test_a_job_can_use_a_calendar_from_the_same_file(api):
     jobs = [job("a", schedule={"cron": "0 0 * * *", "calendar": "office"})]
     plan = await send(api.client, "plan", calendars=[{"name": "office"}], jobs=jobs)
     assert set(actions(plan).values()) == {"create"}
+
+
+async def test_a_child_that_gets_its_own_schedule_needs_no_warning(api):
+    await api.create(**job("root"))
+    await api.create(**job("child", after=["root"], schedule=None))
+    assert "no longer runs" not in str(await send(api.client, "plan", jobs=[job("child")]))
+
+
+async def test_a_plan_does_not_see_the_secrets_of_another_namespace(api):
+    await api.ask("PUT", f"{API}/secrets/OTHER?namespace=shop", status=201, json={"value": "text"})
+    draft = DraftStore(api.store, "default", api.clock)
+    assert [secret.name for secret in await draft.list_secrets()] == ["CLIENT"]

@@ -7,6 +7,7 @@ from tests.api.runners.commands import RUNNERS, lab, quick
 from tests.api.runners.schedules import BACKUP, NIGHTLY, allow, allowed, errors, names, send
 from tocsin.domain.instant import DAY, HOUR, MINUTE, format_instant, parse_instant
 from tocsin.services.jobs.dependencies import ParentFinder
+from tocsin.services.runners.problems import find_runner_problems
 
 __all__ = ["lab", "quick"]
 
@@ -164,3 +165,17 @@ async def test_a_returning_child_has_the_same_next_fire_time_as_its_parent(lab, 
     assert await errors(runner, backup=MINUTELY, upload=child) == []
     backup, upload = (await lab.api.get(JOBS))["items"]
     assert upload["next_fire_at"] == backup["next_fire_at"]
+
+
+async def test_a_deleted_job_dismisses_only_the_problem_of_its_own_namespace(quick):
+    for namespace in ("default", "shop"):
+        runner = await allowed(quick, namespace=namespace)
+        await send(runner, backup=MINUTELY)
+        await send(runner)
+    now = quick.now() + HOUR
+    known = await find_runner_problems(quick.api.store, [], now)
+    await quick.api.client.delete(f"{BACKUP}?namespace=shop")
+    found = await find_runner_problems(quick.api.store, known, now)
+    assert [
+        (problem.namespace, problem.dismissed) for problem in found if problem.name == "db-1.backup"
+    ] == [("default", False), ("shop", True)]
