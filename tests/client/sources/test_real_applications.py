@@ -83,6 +83,7 @@ def interpreter(request, tmp_path_factory):
 
 
 @exhaustive
+@pytest.mark.alone  # Beside other tests, its reports can pile up faster than they are sent.
 @pytest.mark.needs("python310")
 @pytest.mark.parametrize("tracer", ["none", "sentry", "datadog", "opentelemetry"])
 def test_a_tracer_changes_no_result(site, interpreter, tracer):
