@@ -213,7 +213,6 @@ def test_what_waits_in_memory_goes_by_a_clock_that_was_set_forward(store_clock: 
     world.run(story)
 
 
-@pytest.mark.slow(except_for=["0.00015"])
 @pytest.mark.parametrize("rate", [150e-6, -150e-6])
 def test_a_node_that_is_cut_off_stops_calling_before_its_lease_ends(rate: float) -> None:
     world = World(store_clock=True)

@@ -166,7 +166,6 @@ def test_what_was_made_while_the_clock_was_ahead_begins_at_once() -> None:
     world.run(story)
 
 
-@pytest.mark.slow
 def test_a_one_off_that_was_skipped_as_missed_runs_at_its_time() -> None:
     world = World()
 
@@ -229,7 +228,6 @@ def test_an_edit_after_the_clock_was_ahead_plans_from_now() -> None:
     world.run(story)
 
 
-@pytest.mark.slow
 def test_an_edit_that_keeps_the_schedule_skips_no_fire_after_the_clock_was_ahead() -> None:
     world = World()
 

@@ -264,7 +264,6 @@ async def find_newest_covered(api, *, reruns):
 
 
 @pytest.mark.common_sql
-@pytest.mark.slow(except_for=["sqlite-0"])
 @pytest.mark.parametrize(
     "seed", [0, 1, *(pytest.param(n, marks=pytest.mark.exhaustive) for n in range(2, 16))]
 )

@@ -232,7 +232,6 @@ async def test_read_ahead_is_bounded_for_large_lines() -> None:
     assert answers[-1] == summary(400)
 
 
-@pytest.mark.slow
 async def test_reading_pauses_while_the_client_does_not_read(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

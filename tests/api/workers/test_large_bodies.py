@@ -80,7 +80,6 @@ async def test_the_node_loads_large_stored_jobs_a_few_at_a_time(api, monkeypatch
     assert max(loaded) == 4
 
 
-@pytest.mark.slow
 async def test_documents_that_do_not_fit_into_memory_are_not_loaded(api, monkeypatch):
     async def measure(*_):
         return 2**50

@@ -157,7 +157,6 @@ async def test_a_large_upload_is_refused_before_its_end_if_memory_is_short(api, 
     assert response.status_code == 507
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(("jobs", "status"), [([job("a")], 201), ([], 422)])
 async def test_a_slow_upload_of_a_batch_does_not_pause_garbage_collection(api, jobs, status):
     collects = []

@@ -17,8 +17,6 @@ from tocsin.domain.instant import DAY
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.state import ReportStatus
 
-pytestmark = pytest.mark.slow
-
 FAILED, SUCCEEDED = ReportStatus.FAILED, ReportStatus.SUCCEEDED
 
 

@@ -60,7 +60,6 @@ async def test_skips_behind_a_stuck_pool_are_missed_where_warnings_are_hidden(la
 
 
 @pytest.mark.common_sql
-@pytest.mark.slow(except_for=["sqlite-False"])
 @pytest.mark.parametrize("once", [False, True])
 async def test_an_acknowledged_warning_about_a_pool_does_not_hide_the_deadline(lab, once):
     await lab.put("pools/db", concurrency=0)
@@ -88,7 +87,6 @@ async def test_a_run_that_expires_in_its_pool_is_reported_at_once(lab):
     assert (await lab.down())["sync"]["error"] == "the run expired while it waited for its pool"
 
 
-@pytest.mark.slow(except_for=["sqlite-True-troubles0"])
 @pytest.mark.parametrize(("purge", "troubles"), [(True, {}), (False, {"sync": "missed"})])
 async def test_the_backlog_of_a_paused_pool_is_reported_unless_it_is_purged(lab, purge, troubles):
     await lab.put("pools/db", concurrency=1)

@@ -40,7 +40,6 @@ async def test_results_that_are_stored_together_follow_the_same_rule(lab, failed
 
 
 @pytest.mark.common_sql
-@pytest.mark.slow(except_for=["sqlite-misfire"])
 @pytest.mark.parametrize("loss", ["misfire", "cancelled"])
 async def test_a_retry_of_an_earlier_period_does_not_recover_a_missed_one(lab, loss):
     await lab.job("sync", "1h", retry=ONE_ATTEMPT, misfire={"policy": "skip"})
@@ -69,7 +68,6 @@ async def test_a_recovery_follows_when_the_overdue_run_is_cancelled(lab):
 
 
 @pytest.mark.common_sql
-@pytest.mark.slow(except_for=["sqlite-rule0"])
 @pytest.mark.parametrize("rule", [{}, {"failures": 5}, {"on": ["late"]}])
 async def test_a_job_that_a_rule_has_paused_is_announced_and_down_until_it_is_resumed(lab, rule):
     await lab.put("rules/breaker", pause_after=2, **rule)
@@ -143,7 +141,6 @@ async def test_a_pause_by_rule_is_announced_in_an_acknowledged_shared_incident(l
 
 
 @pytest.mark.common_sql
-@pytest.mark.slow(except_for=["sqlite-rule0"])
 @pytest.mark.parametrize("rule", [{}, {"pause_after": 1}])
 async def test_a_pause_by_a_user_ends_the_paging_also_after_that_of_a_rule(lab, rule):
     await lab.put("rules/nagging", remind="5m", **rule)

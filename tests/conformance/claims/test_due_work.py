@@ -832,7 +832,6 @@ async def test_ids_of_claims_can_be_computed(store: Store) -> None:
     assert (await claim_one(store)).execution.id == execution_id(of.id, NOW)
 
 
-@pytest.mark.slow
 async def test_a_thousand_jobs_are_claimed_at_once(store: Store) -> None:
     many = [job(f"job-{n}", every(HOUR)) for n in range(1_500)]
     await add(store, *(NewJob(job=one, timer=timer(one)) for one in many))

@@ -123,7 +123,6 @@ async def test_the_oldest_due_go_first_after_the_newest_however_many_are_due(sto
     assert [one.job.name for one in claimed.claims] == ["job-399", "job-0", "job-1"]
 
 
-@pytest.mark.slow
 async def test_the_oldest_retries_go_first_after_the_newest_however_many_are_due(
     store: Store,
 ) -> None:

@@ -44,7 +44,6 @@ def test_a_silent_run_is_reported_when_the_rule_that_hid_it_is_deleted():
     assert simulate("die", muted=True) == {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "fault", "behaviour", "violation"),
     [

@@ -31,7 +31,6 @@ def test_there_is_no_violation_without_a_fault():
     assert simulate() == {}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "fault", "violation"),
     [

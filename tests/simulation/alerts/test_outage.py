@@ -37,7 +37,6 @@ def events(channel):
     return [json.loads(body)["type"].removeprefix("incident.") for body in channel.bodies]
 
 
-@pytest.mark.slow(except_for=["durations0-expected0"])
 @pytest.mark.parametrize(
     ("durations", "expected"),
     [
@@ -54,7 +53,6 @@ def test_the_default_channels_of_all_namespaces_are_notified_after_a_minute(dura
         assert "/srv/private" not in str(namespace.channels["ops"].bodies)
 
 
-@pytest.mark.slow(except_for=["503"])
 @pytest.mark.parametrize("error", [503, 429, "timeout"])
 def test_a_failing_channel_is_retried(error):
     async def story(world, ops):

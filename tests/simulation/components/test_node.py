@@ -65,7 +65,6 @@ def test_results_of_one_job_that_cannot_be_stored_are_reported_but_leave_the_nod
     simulate(story, **FAST)
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize(
     "table", [pytest.param("incidents", marks=pytest.mark.exhaustive), "component_problems"]
 )

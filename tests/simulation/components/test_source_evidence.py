@@ -8,8 +8,6 @@ import pytest
 from tests.simulation.components.installation import MINUTE, simulate
 from tocsin.domain.instant import DAY, SECOND, format_instant, parse_instant
 
-pytestmark = pytest.mark.slow(except_for=["retry", "False-False-source_problem"])
-
 SHOP, JOB = "/sources/shop", "/monitors/shop.job"
 MINUTELY, DAILY = {"cron": "* * * * *"}, {"every": "24h"}
 

@@ -9,8 +9,6 @@ from tests.simulation.alerts.clock import EPOCH, from_rfc3339
 from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP, at, short
 
-pytestmark = pytest.mark.slow
-
 NIGHTLY, HOURLY, MONTHLY = "0 1 * * *", "0 * * * *", "0 1 13 * *"
 NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00", "01-15T01:00"]
 WINDOW = "?since={{ since }}"
@@ -41,6 +39,7 @@ async def _repair(site):
     await asyncio.sleep(3 * STEP)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("crons", [[HOURLY], [MONTHLY], [HOURLY, MONTHLY, HOURLY]], ids=str)
 @pytest.mark.parametrize("remedy", ["repair", "--for", "retry", "incident", "backfill", "release"])
 @story

@@ -22,8 +22,6 @@ from tests.simulation.periods.history import (
 )
 from tests.simulation.periods.oracle import judge
 
-pytestmark = pytest.mark.slow
-
 LOAD, PAY = Work("load", "May"), Work("pay", "May")
 BOTH_DUE = [Due(LOAD, 10), Due(PAY, 10)]
 

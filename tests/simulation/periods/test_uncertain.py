@@ -37,7 +37,6 @@ async def fail_and_lose(site):
     await site.lose_response("pay", NIGHTS[1])
 
 
-@pytest.mark.slow(except_for=["/executions:retry-body0"])
 @pytest.mark.parametrize(("path", "body"), [BULK, INCIDENT, BACKFILL])
 @story
 async def test_it_is_left_out_and_counted_until_the_option_is_set(site, path, body):

@@ -10,8 +10,6 @@ from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP, short
 from tocsin.store.sql.periods import since_windows
 
-pytestmark = pytest.mark.slow
-
 NIGHTLY = "0 1 * * *"
 NIGHTS = ["01-12T01:00", "01-13T01:00", "01-14T01:00"]
 NIGHT = NIGHTS[0]

@@ -241,7 +241,6 @@ def test_commands_import_only_what_they_need(
     assert done.stdout.rstrip().endswith("loaded: []")
 
 
-@pytest.mark.slow
 def test_jobs_list_does_not_load_other_commands(api: FakeApi) -> None:
     api.on("GET", "/jobs", {"items": [], "next_cursor": None})
     code = (
