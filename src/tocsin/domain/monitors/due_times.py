@@ -13,6 +13,7 @@ from tocsin.domain.monitors.model import (
 from tocsin.domain.monitors.state import MonitorState, Overdue, ReplacedSchedule, Run
 from tocsin.domain.schedule import Schedule
 from tocsin.domain.schedule.parsing import schedule_from_json
+from tocsin.domain.schedule.previous_time import newest_at_or_before
 from tocsin.domain.schedule.zones import zone_offsets
 
 INTERVAL_DIVISOR = 10
@@ -166,7 +167,8 @@ def restart_deadline(spec: MonitorSpec, run: Run) -> Millis | None:
     """Return by when a blocked run must start again; ``None`` if it need not."""
     if run.blocked_at is None or spec.schedule is None:
         return None
-    return report_deadline(spec, run.blocked_at)
+    due = newest_at_or_before(spec.schedule, run.blocked_at) or run.blocked_at
+    return run.blocked_at + report_deadline(spec, due) - due
 
 
 def stale_at(spec: MonitorSpec, run: Run) -> Millis | None:

@@ -56,6 +56,13 @@ def blocked():
     return watching
 
 
+@pytest.mark.parametrize("minute", [0, 30, 55])
+def test_the_default_grace_does_not_depend_on_when_a_run_is_blocked(minute):
+    watching, at = Watching(HOURLY).start(DUE, "a"), DUE + minute * MINUTE
+    watching.hear(LOG, at, run="a", error="no image", blocked=True)
+    assert watching.state.check_at == at + 6 * MINUTE
+
+
 def test_a_run_fails_if_it_stays_blocked_for_the_grace():
     [signal] = blocked().look(DUE + HOUR).signals
     assert (signal.trouble, signal.error, signal.at) == ("failed", "no image", DUE + 7 * MINUTE)
