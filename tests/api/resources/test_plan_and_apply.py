@@ -12,6 +12,7 @@ from tests.api.resources.plans import (
     PING_IDS,
     SLACK,
     WEBHOOK,
+    YEARLY,
     apply_random_files,
     errors,
     job,
@@ -444,3 +445,12 @@ async def test_a_plan_does_not_see_the_secrets_of_another_namespace(api):
     await api.ask("PUT", f"{API}/secrets/OTHER?namespace=shop", status=201, json={"value": "text"})
     draft = DraftStore(api.store, "default", api.clock)
     assert [secret.name for secret in await draft.list_secrets()] == ["CLIENT"]
+
+
+@pytest.mark.parametrize("route", ["plan", "apply"])
+async def test_a_new_job_cannot_follow_the_former_name_of_a_monitor(api, route):
+    await send(api.client, "apply", monitors=[{"name": "old", "schedule": YEARLY}])
+    renamed = {"name": "new", "renamed_from": "old", "schedule": YEARLY}
+    child = job("child", after=[{"monitor": "old"}])
+    result = await send(api.client, route, monitors=[renamed], jobs=[child])
+    assert "there is no monitor 'old'" in errors(result)["job/child"]

@@ -330,7 +330,9 @@ class DraftStore(StoreProxy):
                 return None
             self._monitor_ids[ref] = stored.monitor.id
             self._monitors.setdefault(stored.monitor.id, stored)
-        return self._monitors[self._monitor_ids.get(ref, ref)]
+        found = self._monitors[self._monitor_ids.get(ref, ref)]
+        # The former name of a renamed monitor is free.
+        return found if found and ref in {found.monitor.id, found.monitor.name} else None
 
     async def add_monitor(self, current: MonitorWithState, *, limit: int, **_: object) -> None:
         """Save a new monitor."""
