@@ -2,9 +2,10 @@
 
 import pytest
 
+from tests.api.access.callers import guarded
 from tests.api.monitors.single_monitor import SYNC, ping_url
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import DAY, HOUR, NOW
+from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.instant import format_instant
 
@@ -67,3 +68,54 @@ async def test_a_large_policy_follows_a_deletion_and_an_edit_of_a_calendar(api):
     await api.ask("DELETE", "/api/v1/silences/deploy", status=204)
     await api.ask("PUT", bank, json={"closed": ["2026-01-02"]})
     assert await ends() == {"quiet": None}
+
+
+async def test_an_incident_of_over_a_hundred_subjects_gets_several_silences(api):
+    desk, names = AlertDesk(api.store), [f"shard-{number:03}" for number in range(102)]
+    for name in names:
+        await desk.monitor(name, schedule=every(MINUTE))
+    await desk.wait(2 * MINUTE)
+    created = await api.client.post("/api/v1/incidents/1/silence", json={"duration": "1h"})
+    assert [silence["when"]["names"] for silence in created.json()["items"]] == [
+        names[:100],
+        names[100:],
+    ]
+
+
+async def quick_silence(api, duration):
+    return await api.client.post(f"{SYNC}/silence", json={"duration": duration})
+
+
+async def test_a_quick_silence_lasts_from_a_minute_to_a_week(api):
+    await ping_url(api)
+    for duration, status in (("59s", 422), ("1m", 201), ("7d", 201), ("7d1s", 422)):
+        assert (await quick_silence(api, duration)).status_code == status
+
+
+async def test_a_quick_silence_of_a_monitor_spares_the_job_of_the_same_name(api):
+    await ping_url(api)
+    namesake = await api.create(name="sync")
+    await quick_silence(api, "1h")
+    assert (await api.get("/api/v1/silences:active", job=namesake["id"]))["items"] == []
+
+
+async def test_a_closed_incident_shows_the_quick_silences_that_it_left_longest_first(api):
+    await AlertDesk(api.store).fail("sync")
+    await api.ask("PUT", QUIET, status=201, json={})
+    for duration in ("1h", "1d"):
+        await quick_silence(api, duration)
+    await api.ask("POST", "/api/v1/incidents/1/close")
+    api.clock.now += MINUTE
+    await quick_silence(api, "2d")
+    left = (await api.get("/api/v1/incidents/1"))["silences"]
+    assert [silence["until"] for silence in left] == [TOMORROW, format_instant(NOW + HOUR)]
+
+
+async def test_a_limited_key_sees_only_the_silences_of_its_own_monitors(store):
+    desk = AlertDesk(store)
+    ids = [(await desk.monitor(tag, tags=(tag,))).id for tag in ("finance", "ops")]
+    await desk.quiet()
+    async with guarded(store) as server:
+        client = await server.of(tags=["ops"])
+        active = await client.get("/api/v1/silences:active", params={"monitor": ids})
+        assert [silence["subject_ids"] for silence in active.json()["items"]] == [ids[1:]]

@@ -4,6 +4,7 @@ import pytest
 
 from tests.api.access.callers import guarded
 from tests.api.monitors.single_monitor import SYNC, ping_url, wait_until
+from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, NOW
 from tests.support.monitors import monitor
 from tocsin.domain.instant import format_instant
@@ -61,3 +62,20 @@ async def test_a_report_names_a_ping_id_that_it_cannot_change(api):
     )
     assert response.json()["ignored_fields"] == ["monitor.ping_id"]
     assert [stored["error"] for stored in (await api.get(f"{SYNC}/reports"))["items"]] == ["own"]
+
+
+@pytest.mark.parametrize(("fields", "slug"), [({}, "renamed"), ({"slug": "own"}, "own")])
+async def test_a_rename_keeps_the_ping_url_and_a_chosen_slug(api, fields, slug):
+    url = await ping_url(api, **fields)
+    renamed = (await api.ask("PATCH", SYNC, json={"name": "renamed"})).json()
+    assert (renamed["slug"], renamed["ping_url"]) == (slug, url)
+
+
+async def test_a_limited_key_cannot_give_its_monitor_the_slug_or_tags_of_others(store):
+    async with guarded(store) as server:
+        await AlertDesk(store).monitor("payroll")
+        await ping_url(server.api, tags=["ops"])
+        client = await server.of(role="editor", tags=["ops"])
+        assert (await client.patch(SYNC, json={"slug": "payroll"})).is_client_error
+        assert (await client.patch(SYNC, json={"tags": ["finance"]})).is_client_error
+        assert (await client.patch(SYNC, json={"slug": "free"})).is_success

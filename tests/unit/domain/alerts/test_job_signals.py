@@ -1,11 +1,24 @@
 """What a finished or running execution reports under the limits of an alert rule."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
-from tocsin.domain.alerts.job_signals import failure_signal, late_or_slow_signal, overrun_signal
+from tocsin.domain.alerts.incident import Trouble
+from tocsin.domain.alerts.job_signals import (
+    failure_signal,
+    is_miss,
+    late_or_slow_signal,
+    miss_signal,
+    overrun_signal,
+)
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule, RunLimits
+from tocsin.domain.alerts.subjects import job_info
+from tocsin.domain.executions.model import Reason, TriggerKind
+from tocsin.domain.jobs.model import JobStatus, Overlap
+from tocsin.domain.targets.http import HttpTarget
 
 JOB = build.job("sync")
 LIMITS = RunLimits(late=MINUTE, longest=10 * SECOND)
@@ -50,3 +63,39 @@ def test_a_running_call_overruns_only_after_the_limit_of_its_rule():
 def test_the_limits_of_several_rules_are_the_strictest_of_each():
     rules = Rule(late=1, longest=9), Rule(late=5, longest=2, skipped_percent=0), Rule()
     assert RunLimits.from_rules(rules) == RunLimits(late=1, longest=2, has_skip_limit=True)
+
+
+@pytest.mark.parametrize(
+    ("overlap", "limit"), [("allow", 2), ("replace", 2), ("skip", 11), ("queue", 11)]
+)
+def test_only_a_job_that_skips_or_queues_may_outlast_its_next_fire_time(overlap, limit):
+    slow = build.job(
+        overlap=Overlap(overlap), target=HttpTarget(url=build.URL, timeout=10 * MINUTE)
+    )
+    assert overrun_signal(slow, NOW, AlertPolicy(), NOW + HOUR).since == NOW + limit * MINUTE
+
+
+@pytest.mark.parametrize(
+    ("trigger", "further"), [(TriggerKind.SCHEDULE, set()), (TriggerKind.MANUAL, {"queue_full"})]
+)
+def test_a_run_that_could_not_start_in_time_is_a_miss(trigger, further):
+    misses = {
+        reason for reason in Reason if is_miss(build.execution(JOB, trigger=trigger, reason=reason))
+    }
+    assert misses == {"misfire", "expired", "upstream"} | further
+
+
+@pytest.mark.parametrize(
+    ("trouble", "shared"), [("missed", True), ("late", True), ("failed", False), ("overrun", False)]
+)
+def test_only_missed_and_late_runs_are_grouped_across_hosts(trouble, shared):
+    signal = replace(miss_signal(build.execution(JOB)), trouble=Trouble(trouble))
+    first, second = (job_info(JOB).grouping_key(replace(signal, host=host)) for host in "ab")
+    assert (first == second) is shared
+
+
+@pytest.mark.parametrize("status", [JobStatus.PAUSED, JobStatus.CANCELLED])
+def test_a_stopped_job_alerts_only_for_runs_that_were_requested_later(status):
+    info = job_info(replace(JOB, status=status))
+    assert not info.is_expected(miss_signal(build.triggered(JOB, NOW)))
+    assert info.is_expected(miss_signal(build.triggered(JOB, NOW + 1)))

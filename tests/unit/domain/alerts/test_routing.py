@@ -6,11 +6,12 @@ from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, NOW, cron, every
 from tocsin.domain.alerts.board import DailyWindow
 from tocsin.domain.alerts.channel_selection import find_unselected_channels
-from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.alerts.incident import Severity, SubjectKind, Trouble
 from tocsin.domain.alerts.rules_and_silences import (
     AlertPolicy,
     BoardRoute,
     RoutableChannel,
+    Rule,
     Silence,
 )
 from tocsin.domain.alerts.selectors import SubjectSelector
@@ -59,3 +60,122 @@ def test_a_disabled_channel_is_not_reported_as_unselected():
         RoutableChannel(name="off", enabled=False),
     )
     assert list(find_unselected_channels(AlertPolicy(channels=channels), ())) == ["spare"]
+
+
+@pytest.mark.parametrize(
+    ("fields", "matches"),
+    [
+        ({"tags": ("db", "web")}, True),
+        ({"tags": ("web", "eu")}, True),
+        ({"tags": ("web", "us")}, False),
+        ({"tags": ("db",), "names": ("other",)}, False),
+        ({"tags": ("web",), "names": ("load",)}, False),
+        ({"names": ("other", "load")}, True),
+        ({"names": ("other", "l*")}, True),
+        ({"names": ("lo?d",)}, True),
+        ({"names": ("[lr]oad",)}, True),
+        ({"names": ("loa",)}, False),
+        ({"kinds": (SubjectKind.JOB, SubjectKind.MONITOR)}, True),
+        ({"kinds": (SubjectKind.JOB,), "names": ("l*",)}, False),
+    ],
+)
+def test_a_selector_needs_one_match_in_each_of_its_fields(fields, matches):
+    selector, load = SubjectSelector(**fields), subject("load", tags=("db", "eu"))
+    rule = Rule(name="own", scope=selector)
+    assert bool(selector.select([load])) is matches
+    assert (AlertPolicy(rules=(rule,)).rule_for(load) == rule) is matches
+
+
+@pytest.mark.parametrize(
+    ("severity", "troubles"),
+    [
+        ("critical", {"failed", "missed", "stale", "unavailable"}),
+        ("warning", {"overrun", "late", "never_reported", "silent", "degraded"}),
+    ],
+)
+def test_each_trouble_has_a_default_severity(severity, troubles):
+    alerts = [
+        AlertPolicy().evaluate(subject(trouble=Trouble(name)), None, NOW) for name in troubles
+    ]
+    assert {alert.severity for alert in alerts} == {severity}
+
+
+@pytest.mark.parametrize(
+    ("fields", "covered"),
+    [
+        ({"count": 2}, False),
+        ({"count": 3}, True),
+        ({"trouble": Trouble.MISSED}, True),
+        ({"trouble": Trouble.LATE, "count": 3}, False),
+        ({"trouble": Trouble.DEGRADED, "kind": SubjectKind.COMPONENT}, True),
+    ],
+)
+def test_a_rule_covers_its_troubles_and_counts_only_failures(fields, covered):
+    assert (
+        Rule(troubles=(Trouble.FAILED, Trouble.MISSED), failures=3).covers(subject(**fields))
+        is covered
+    )
+
+
+@pytest.mark.parametrize(
+    ("severity", "silenced"), [("info", True), ("warning", False), ("critical", False)]
+)
+def test_a_silence_passes_its_severity_and_higher_ones(severity, silenced):
+    policy = AlertPolicy(
+        rules=(Rule(severity=Severity(severity)),),
+        silences=(Silence(name="quiet", passes=Severity.WARNING),),
+    )
+    assert policy.evaluate(subject(), None, NOW).silenced is silenced
+
+
+def test_a_recurrence_is_cut_to_the_start_and_end_of_its_silence():
+    silence = Silence(
+        name="quiet", recurring=every(DAY), duration=HOUR, starts_at=NOW + 5, ends_at=NOW + 9
+    )
+    policy = AlertPolicy(silences=(silence,))
+    changes = [policy.next_silence_change(NOW + offset) for offset in (4, 5, 9, 8)]
+    assert changes == [NOW + 5, NOW + 9, None, NOW + 9]
+
+
+@pytest.mark.parametrize(
+    ("own", "channels"),
+    [
+        (None, ("team",)),
+        ((), ()),
+        (("dba", "off", "team", "dba"), ("dba", "team")),
+        (("off", "deleted"), ("mail", "ops")),
+    ],
+)
+def test_a_monitors_channels_replace_the_rules_and_fall_back_to_all_defaults(own, channels):
+    known = tuple(
+        RoutableChannel(name=name, default=name not in {"dba", "team"}, enabled=name != "off")
+        for name in ("dba", "mail", "off", "ops", "team")
+    )
+    policy = AlertPolicy(rules=(Rule(channels=("team",)),), channels=known)
+    assert policy.evaluate(subject(), own, NOW).channels == channels
+
+
+@pytest.mark.parametrize(
+    ("kind", "tag", "applies"),
+    [("monitor", "eu", True), ("monitor", "us", False), ("job", "eu", False)],
+)
+def test_a_board_gets_only_alerts_of_monitors_with_one_of_its_tags(kind, tag, applies):
+    route = BoardRoute(channel="slack", tags=("db", "eu"), window=DailyWindow.parse("00:00-06:00"))
+    assert route.applies_to(subject(kind=SubjectKind(kind), tags=(tag,))) is applies
+
+
+@pytest.mark.parametrize(
+    ("names", "unselected"), [((), ["ops"]), (("*",), ["ops"]), (("db-*",), [])]
+)
+def test_a_rule_for_everything_selects_only_its_channels_and_its_escalation(names, unselected):
+    rule = Rule(
+        scope=SubjectSelector(names=names),
+        channels=("team",),
+        escalate_after=0,
+        escalate_to=("boss",),
+    )
+    channels = tuple(RoutableChannel(name=name) for name in ("ops", "team", "boss"))
+    assert (
+        list(find_unselected_channels(AlertPolicy(rules=(rule,), channels=channels), ()))
+        == unselected
+    )

@@ -10,6 +10,7 @@ from tocsin.domain.backfills.model import Backfill
 from tocsin.domain.calendars.model import Calendar
 from tocsin.domain.components.backfills import check_backfill
 from tocsin.domain.components.calendars import check_calendar
+from tocsin.domain.components.capacity import check_limit
 from tocsin.domain.components.certificates import Validity, check_certificate
 from tocsin.domain.components.retired_jobs import check_retirement
 from tocsin.domain.components.runners import check_runners
@@ -135,3 +136,24 @@ def test_an_incomplete_parent_is_described_by_its_oldest_period():
         incomplete_parent_problem(JOB, times, NOW) for times in ([NOW + DAY, NOW], [NOW])
     )
     assert several.cause == f"{oldest.cause} and 1 more"
+
+
+@pytest.mark.parametrize(
+    ("used", "limit", "critical"),
+    [(89, 100, []), (90, 100, [False]), (99, 100, [False]), (100, 100, [True]), (0, 0, [])],
+)
+def test_a_limit_warns_at_ninety_percent_and_is_critical_when_reached(used, limit, critical):
+    assert [problem.critical for problem in check_limit("jobs", used, limit, remedy="")] == critical
+
+
+@pytest.mark.parametrize(("left", "warns"), [(DAY + 1, False), (DAY, True)])
+def test_a_short_lived_certificate_warns_in_its_last_fifth(left, warns):
+    validity = Validity(subject="shop", starts_at=NOW - 5 * DAY, ends_at=NOW)
+    assert any(check_certificate("tls", validity, NOW - left, remedy="")) is warns
+
+
+def test_a_runner_that_is_gone_for_a_week_alerts_only_if_it_already_did():
+    runner = Runner(namespace="default", name="db", key_hash="", created_at=0, last_seen_at=NOW)
+    [offline] = check_runners([runner], (), NOW + 7 * DAY - 1)
+    assert list(check_runners([runner], (), NOW + 7 * DAY)) == []
+    assert list(check_runners([runner], [offline], NOW + 7 * DAY)) == [offline]

@@ -4,11 +4,24 @@ from dataclasses import replace
 
 import pytest
 
-from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, URL, attempt, execution, job
+from tests.support.build import (
+    DAY,
+    HOUR,
+    MINUTE,
+    NOW,
+    SECOND,
+    URL,
+    attempt,
+    changed,
+    execution,
+    failed_attempt,
+    job,
+)
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy
 from tocsin.domain.deferred.attempts import (
     DeferredRun,
     WorkerResult,
+    assign_worker,
     cancel,
     finish,
     heartbeat,
@@ -18,8 +31,9 @@ from tocsin.domain.deferred.attempts import (
     skip,
 )
 from tocsin.domain.deferred.settings import Deferral, OnSilence
-from tocsin.domain.deferred.timeouts import check_timeouts, rewind_attempt
+from tocsin.domain.deferred.timeouts import check_timeouts, next_check, rewind_attempt
 from tocsin.domain.executions.model import ErrorKind, Reason, State
+from tocsin.domain.jobs.model import JobStatus
 from tocsin.domain.targets.http import HttpTarget
 
 
@@ -100,3 +114,107 @@ def test_setting_the_clock_back_moves_only_future_times():
 def test_limits_without_a_deadline_are_stored():
     limits = Deferral(deadline=None, heartbeat_timeout=MINUTE)
     assert Deferral.from_json(limits.to_json()) == limits
+
+
+def checked(run, after, available_since=0):
+    return check_timeouts(run, AlertPolicy(), available_since, NOW + after)
+
+
+@pytest.mark.parametrize(
+    ("timeout", "grace"), [(None, MINUTE), (10 * SECOND, 10 * SECOND), (10 * MINUTE, 10 * MINUTE)]
+)
+def test_after_an_outage_a_worker_has_its_heartbeat_timeout_or_a_minute(timeout, grace):
+    run = checked(heartbeat(calling(heartbeat_timeout=timeout), NOW), DAY + grace - 1, NOW + DAY)
+    assert next_check(run.attempt) == NOW + DAY + grace
+    assert checked(run, DAY + grace, NOW + DAY).should_stop
+    assert rewind_attempt(run.attempt, NOW).excused_until == NOW + grace
+
+
+def test_an_outage_before_the_start_excuses_nothing():
+    assert checked(calling(deadline=SECOND), SECOND, NOW).should_stop
+
+
+@pytest.mark.parametrize(
+    ("limits", "after"),
+    [
+        ({}, 60),
+        ({"deadline": 20 * SECOND}, 20),
+        ({"heartbeat_timeout": 20 * SECOND}, 25),
+        ({"pickup_timeout": 30 * SECOND, "deadline": SECOND}, 30),
+    ],
+)
+def test_an_attempt_is_checked_at_its_earliest_limit(limits, after):
+    assert (
+        next_check(heartbeat(calling(**limits), NOW + 5 * SECOND).attempt) == NOW + after * SECOND
+    )
+
+
+def test_a_call_in_progress_needs_no_heartbeat():
+    assert not checked(calling(heartbeat_timeout=SECOND), 2 * SECOND).should_stop
+
+
+@pytest.mark.parametrize(
+    ("on_silence", "after", "state"),
+    [
+        ("fail", MINUTE, "pending"),
+        ("fail", HOUR, "pending"),
+        ("wait", MINUTE, "claimed"),
+        ("wait", HOUR, "failed"),
+    ],
+)
+def test_a_silent_worker_is_retried_unless_the_job_waits_for_it(on_silence, after, state):
+    run = heartbeat(calling(heartbeat_timeout=MINUTE, on_silence=OnSilence(on_silence)), NOW)
+    assert checked(run, after).execution.state == state
+
+
+def test_a_worker_that_returns_and_falls_silent_again_alerts_again():
+    run = calling(heartbeat_timeout=MINUTE, on_silence=OnSilence.WAIT)
+    for after in (0, 5 * MINUTE):
+        run = checked(heartbeat(run, NOW + after), after + MINUTE)
+    assert [(signal.trouble, signal.since) for signal in run.signals] == [
+        ("stale", NOW),
+        ("stale", NOW + 5 * MINUTE),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("status", "state"), [(500, "pending"), (502, "claimed"), (503, "pending"), (504, "claimed")]
+)
+def test_a_gateway_error_does_not_end_work_that_has_reported(status, state):
+    call = failed_attempt(http_status=status)
+    assert (
+        record_response(
+            heartbeat(calling(), NOW), call, written=True, retry_after=None, now=NOW
+        ).execution.state
+        == state
+    )
+
+
+def test_a_refused_call_is_retried_when_the_target_asks():
+    after = record_response(calling(), failed_attempt(), written=True, retry_after=MINUTE, now=NOW)
+    assert after.execution.available_at == NOW + MINUTE
+
+
+def test_the_deadline_counts_from_when_the_first_worker_accepts():
+    run = assign_worker(calling(pickup_timeout=DAY), "a", NOW + HOUR)
+    assert run.attempt.deadline_at == NOW + 2 * HOUR
+    assert assign_worker(run, "b", NOW + DAY) == run
+
+
+def test_a_second_cancellation_keeps_the_first_reason():
+    run = cancel(calling(), Reason.REPLACED, NOW)
+    assert cancel(run, Reason.REQUESTED, NOW, force=True).execution.reason == "replaced"
+
+
+@pytest.mark.parametrize(("error", "state"), [(None, "succeeded"), (ErrorKind.EXIT, "pending")])
+def test_only_a_late_success_cancels_the_retry(error, state):
+    assert (
+        finish(checked(calling(), HOUR), WorkerResult(error_kind=error), NOW + HOUR).execution.state
+        == state
+    )
+
+
+def test_work_that_fails_during_a_pause_is_not_retried():
+    run = calling()
+    paused = replace(run, job=changed(run.job, now=NOW, status=JobStatus.PAUSED))
+    assert checked(paused, HOUR).execution.reason == "paused"

@@ -13,15 +13,19 @@ from tests.support.build import (
     changed,
     every,
     execution,
+    failed_attempt,
     job,
     spec,
 )
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.dependencies.model import Parent
-from tocsin.domain.executions.after_attempt import was_rescheduled
+from tocsin.domain.executions.after_attempt import cancellation_reason, was_rescheduled
 from tocsin.domain.executions.job_changes import Revision, plan_revision, revise_waiting
 from tocsin.domain.executions.missed_runs import count_missed
-from tocsin.domain.executions.model import ErrorKind, Reason, State, close_execution
+from tocsin.domain.executions.model import ErrorKind, Reason, State, TriggerKind, close_execution
+from tocsin.domain.executions.retry_policy import RetryPolicy
+from tocsin.domain.jobs.model import DeliveryMode, JobStatus
+from tocsin.domain.jobs.parameters import Parameter
 
 
 @pytest.mark.parametrize(
@@ -73,4 +77,52 @@ def test_a_late_cancellation_excuses_only_a_run_in_its_first_attempt(errors, mis
     run = execution(job(), attempts=attempts)
     assert (
         count_missed(close_execution(run, State.CANCELLED, Reason.REQUESTED, NOW + HOUR)) == missed
+    )
+
+
+@pytest.mark.parametrize(
+    ("fields", "state"),
+    [
+        ({"retry": RetryPolicy(max_attempts=1)}, "failed"),
+        ({"delivery": DeliveryMode.AT_MOST_ONCE}, "failed"),
+        ({"params": {"region": Parameter(default="eu"), "day": Parameter()}}, "cancelled"),
+    ],
+)
+def test_an_edit_ends_a_retry_that_it_no_longer_allows(fields, state):
+    old = job()
+    new = changed(old, now=NOW, **fields)
+    revision = plan_revision(old.spec, new)
+    [ended], _ = revise_waiting(revision, new, [execution(old, attempts=(failed_attempt(),))], NOW)
+    assert (revision.has_effect, ended.state) == (True, state)
+
+
+@pytest.mark.parametrize("trigger", TriggerKind)
+def test_a_pause_spares_only_runs_that_were_requested_during_it(trigger):
+    paused = replace(job(status=JobStatus.PAUSED, version=3), paused_version=2)
+    before, during = (execution(paused, trigger=trigger, job_version=version) for version in (1, 2))
+    assert cancellation_reason(before, paused) == "paused"
+    assert cancellation_reason(during, paused) == ("paused" if trigger == "schedule" else None)
+
+
+@pytest.mark.parametrize("reason", Reason)
+def test_skipped_periods_count_as_missed_unless_a_user_decided(reason):
+    counted = {"misfire", "overlap", "queue_full", "replaced", "expired", "upstream", "lost"}
+    run = close_execution(execution(job(), skipped_count=3), State.SKIPPED, reason, NOW + HOUR)
+    assert count_missed(run) == (3 if reason in counted else 0)
+    assert count_missed(replace(run, trigger=TriggerKind.MANUAL)) == 0
+
+
+@pytest.mark.parametrize(
+    ("reason", "delay", "missed"),
+    [
+        ("paused", MINUTE, 0),
+        ("paused", MINUTE + 1, 1),
+        ("requested", HOUR, 0),
+        ("superseded", HOUR, 0),
+    ],
+)
+def test_a_cancelled_claim_is_missed_if_it_was_overdue_and_had_not_started(reason, delay, missed):
+    run = execution(job(), owner="inc-a")
+    assert (
+        count_missed(close_execution(run, State.CANCELLED, Reason(reason), NOW + delay)) == missed
     )

@@ -8,6 +8,7 @@ from hypothesis import strategies as st
 
 from tests.support.build import NOW, attempt, execution, failed_attempt, job
 from tests.support.scale import examples
+from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.executions.model import (
     ErrorKind,
     Reason,
@@ -18,6 +19,9 @@ from tocsin.domain.executions.model import (
     execution_id,
     lost_attempt,
 )
+from tocsin.domain.executions.retention import Retention
+from tocsin.domain.executions.run_context import RunContext
+from tocsin.domain.executions.since_windows import window_includes
 from tocsin.domain.instant import MAX_INSTANT
 
 instants = st.integers(0, MAX_INSTANT)
@@ -129,3 +133,21 @@ def test_an_ended_execution_cannot_be_claimed_and_keeps_its_owner() -> None:
         NOW + 9,
     )
     assert (after.available_at, after.queued, after.owner) == (None, False, "inc-a")
+
+
+@pytest.mark.parametrize(
+    ("own", "kept"),
+    [((None, None), (30, 7)), ((90, None), (90, None)), ((None, 14), (30, 14)), ((9, 2), (9, 2))],
+)
+def test_a_jobs_retention_replaces_both_settings_of_the_server(own, kept):
+    retention = Retention(executions=30, successes=7).for_job(*own)
+    assert (retention.executions, retention.successes) == kept
+
+
+@pytest.mark.parametrize(
+    ("fields", "included"),
+    [({}, [1, 2]), ({"partial": True}, []), ({"wait": ParentWait(since=NOW)}, [])],
+)
+def test_the_window_of_a_usual_run_includes_its_end_but_not_its_start(fields, included):
+    run = execution(job(), NOW + 2, context=RunContext(since=NOW, **fields))
+    assert [offset for offset in range(4) if window_includes(run, NOW + offset)] == included

@@ -9,6 +9,8 @@ from tocsin.domain.errors import InvalidInput
 from tocsin.domain.jobs.lifecycle import (
     JobDefinition,
     JobView,
+    first_fire,
+    plan_edit,
     plan_pause,
     plan_resume,
     plan_retire,
@@ -109,3 +111,29 @@ def test_numbers_and_booleans_differ_in_a_definition(one, other):
     assert not same_json(one, other)
     targets = (HttpTarget(url=URL, body_kind=BodyKind.JSON, body=body) for body in (one, other))
     assert not same_spec(*(spec(target=target) for target in targets))
+
+
+@pytest.mark.parametrize("status", [JobStatus.COMPLETED, JobStatus.CANCELLED, JobStatus.PAUSED])
+@pytest.mark.parametrize(
+    ("interval", "wake", "revives"), [(HOUR, False, False), (HOUR, True, True), (DAY, False, True)]
+)
+def test_a_new_schedule_or_a_replacement_revives_only_an_ended_job(status, interval, wake, revives):
+    definition = JobDefinition(name="renamed", spec=spec(every(interval)))
+    change = plan_edit(
+        view(replace(HOURLY, status=status)), definition, now=NOW, last_planned=None, wake=wake
+    )
+    expected = ("active", True) if revives and status != "paused" else (status, False)
+    assert (change.job.status, change.timer is not None) == expected
+
+
+@pytest.mark.parametrize(("grace", "age"), [(None, MINUTE), (0, 0), (HOUR, HOUR)])
+def test_a_new_one_off_job_may_be_as_old_as_its_grace(grace, age):
+    assert first_fire(at(NOW), grace, now=NOW + age) == NOW
+    with pytest.raises(InvalidInput, match="no future run"):
+        first_fire(at(NOW), grace, now=NOW + age + 1)
+
+
+def test_a_pause_that_is_ended_late_resumes_from_its_own_end():
+    change = plan_resume(view(paused(HOURLY, NOW + HOUR)), now=NOW + DAY, last_planned=None)
+    assert change.timer.fire_at == NOW + HOUR
+    assert change.job == replace(HOURLY, version=3, updated_at=NOW + DAY)

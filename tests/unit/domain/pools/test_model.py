@@ -1,9 +1,18 @@
 """A pool's defaults and explanations."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.support.build import DAY, HOUR, MINUTE, NOW, failed_attempt
-from tocsin.domain.pools.model import Pool, WaitReason, describe_wait, requested_hold
+from tocsin.domain.pools.model import (
+    Pool,
+    PoolLoad,
+    TokenBucket,
+    WaitReason,
+    describe_wait,
+    requested_hold,
+)
 
 
 @pytest.mark.parametrize(("rate", "burst"), [("4/minute", 1), ("50/second", 5), ("1200/minute", 2)])
@@ -27,3 +36,24 @@ def test_a_429_holds_a_pool_as_it_asks_up_to_an_hour(status, retry_after, until)
 )
 def test_a_full_pool_names_three_jobs(holders, named):
     assert describe_wait(WaitReason.CONCURRENCY, list(holders)) == f"its slots are used by {named}"
+
+
+@pytest.mark.parametrize(
+    ("fields", "free", "reason", "ends_at"),
+    [
+        ({}, 3, "node", None),
+        ({"running": 4}, 1, "node", None),
+        ({"running": 5}, 0, "concurrency", None),
+        ({"running": 6}, 0, "concurrency", None),
+        ({"held_until": NOW}, 3, "node", None),
+        ({"held_until": NOW + 1, "running": 5}, 0, "retry_after", NOW + 1),
+        ({"held_until": NOW + 1, "paused": True}, 0, "paused", None),
+        ({"pool": Pool(concurrency=0)}, 0, "paused", None),
+        ({"bucket": TokenBucket(level=0, at=NOW - DAY)}, 3, "node", None),
+        ({"bucket": TokenBucket(level=0, at=NOW - 400)}, 0, "rate", NOW + 600),
+    ],
+)
+def test_the_strictest_limit_of_a_pool_applies(fields, free, reason, ends_at):
+    pool = Pool.from_json({"rate": "60/minute", "concurrency": 5, "burst": 3, "max_wait": "1m"})
+    load = replace(PoolLoad(pool=pool, running=0, bucket=None, now=NOW), **fields)
+    assert (load.free_slots(9), load.wait_reason, load.wait_ends_at) == (free, reason, ends_at)

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from tests.support.build import DAY, HOUR, MINUTE, NOW, every
+from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND, every
 from tests.support.monitors import Watching, monitor
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.monitors.deadlines import check_deadlines
@@ -12,7 +12,7 @@ from tocsin.domain.monitors.model import Health, SourceEntry
 from tocsin.domain.monitors.state import MonitorState
 from tocsin.domain.sources.deadlines import check_released_deadlines, mark_unknown, restore_health
 from tocsin.domain.sources.discovery import LastRun, apply_last_run
-from tocsin.domain.sources.entries import apply_entry, is_settled_by_user
+from tocsin.domain.sources.entries import apply_entry, is_settled_by_user, list_removals
 from tocsin.domain.sources.model import Source
 
 ENTRY = SourceEntry(source="shop", key="load", fields=("schedule",), tags=())
@@ -139,3 +139,12 @@ def test_a_silent_source_does_not_prolong_a_pause():
         check_deadlines, source, paused.monitor, paused.state, now=NOW + HOUR, outages=()
     )
     assert update.state.health == "unknown"
+
+
+@pytest.mark.parametrize(
+    ("ages", "listed"),
+    [([HOUR - 1, HOUR], [HOUR]), (range(DAY, DAY + 21), range(DAY + 1, DAY + 21))],
+)
+def test_the_newest_twenty_removals_of_established_entries_are_listed(ages, listed):
+    monitors = [monitor(entry=replace(ENTRY, removed_at=NOW + age)) for age in ages]
+    assert [removal.at - NOW for removal in list_removals(monitors, 15 * SECOND)] == list(listed)
