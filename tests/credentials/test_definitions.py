@@ -82,3 +82,66 @@ def test_a_grant_to_all_namespaces_is_for_one_cloud(setting, granted):
 def test_a_grant_names_a_cloud_and_a_namespace(setting):
     with pytest.raises(ValueError, match="is not aws:NAMESPACE"):
         IdentityGrants(setting)
+
+
+SECRET = "{{ secret.A }}"
+OAUTH2 = {"type": "oauth2", "token_url": ORIGIN, "client_id": "a", "client_secret": SECRET}
+AWS = {"type": "aws", "access_key_id": "a", "secret_access_key": SECRET}
+ROLE = AWS | {"role_arn": "arn:aws-cn:iam::123456789012:role/a"}
+KEYLESS = {"type": "aws", "node_identity": True}
+GOOGLE = {"type": "google_access_token", "service_account_key": SECRET}
+TLS = {"type": "tls", "client_certificate": "pem", "client_key": SECRET}
+
+
+def problems_of(fields):
+    try:
+        read_credential({"origins": [f"{ORIGIN}/"], **fields})
+    except InvalidInput as error:
+        return {problem.field: problem.code for problem in error.problems}
+    return {}
+
+
+@pytest.mark.parametrize("fields", [OAUTH2, AWS, GOOGLE, TLS])
+def test_each_field_of_a_minimal_definition_is_required(fields):
+    assert problems_of(fields) == {}
+    for name in fields.keys() - {"type"}:
+        assert problems_of(fields | {name: None}) == {name: "required"}
+
+
+@pytest.mark.parametrize("fields", [OAUTH2, AWS | {"session_token": SECRET}, GOOGLE, TLS])
+def test_a_confidential_field_must_be_a_single_reference(fields):
+    for name in (name for name, value in fields.items() if value == SECRET):
+        for text in ("plain", f"{SECRET}plain", "{{ job.name }}"):
+            assert problems_of(fields | {name: text}) == {name: "plain_secret"}
+
+
+@pytest.mark.parametrize(
+    ("fields", "problems"),
+    [
+        (KEYLESS | {"session_token": SECRET}, {"access_key_id": "required"}),
+        (KEYLESS | {"secret_access_key": SECRET}, {"secret_access_key": "conflict"}),
+        (AWS | {"node_identity": False}, {}),
+        (AWS | {"external_id": "a"}, {"role_arn": "required"}),
+        (AWS | {"sts_url": ORIGIN}, {"role_arn": "required"}),
+        (ROLE | {"external_id": "a", "sts_url": ORIGIN}, {}),
+        (ROLE | {"sts_url": "nowhere"}, {"sts_url": "invalid_url"}),
+        (OAUTH2 | {"token_url": "nowhere"}, {"token_url": "invalid_url"}),
+        (OAUTH2 | {"node_identity": True}, {"node_identity": "conflict"}),
+        (OAUTH2 | {"audience": SECRET}, {"audience": "placeholder"}),
+        (GOOGLE | {"audience": "a", "scopes": ["a"]}, {"audience": "conflict"}),
+        (
+            GOOGLE | {"type": "google_id_token", "audience": "a", "scopes": ["a"]},
+            {"scopes": "conflict"},
+        ),
+        (TLS | {"origins": [ORIGIN, "http://example.com"]}, {"origins.1": "conflict"}),
+    ],
+)
+def test_an_optional_field_must_fit_the_type_and_the_other_fields(fields, problems):
+    assert problems_of(fields) == problems
+
+
+def test_parameters_cannot_replace_the_fields_of_a_token_request():
+    own = "grant_type", "client_id", "client_secret", "scope", "audience"
+    assert problems_of(OAUTH2 | {"parameters": dict.fromkeys(["resource", *own], "a")}) == {
+        f"parameters.{name}": "reserved" for name in own
+    }

@@ -66,8 +66,8 @@ class Provider:
         token = await self.sso.complete_sign_in(
             code="c", state=state, verifier=verifier, address=""
         )
-        _, session = await self.sso.sessions.authenticate_session(token)
-        return Identity.decode(session.identity)
+        _, self.session = await self.sso.sessions.authenticate_session(token)
+        return Identity.decode(self.session.identity)
 
 
 @pytest.fixture
@@ -183,3 +183,47 @@ async def test_a_session_of_a_former_main_issuer_has_no_user(provider):
     identity = await provider.sign_in()
     assert sso.user_from_session(identity)
     assert sso.user_from_session(structs.replace(identity, issuer="https://former.test")) is None
+
+
+@pytest.mark.parametrize(
+    ("claims", "name"),
+    [
+        ({"email": "k@a.test", "preferred_username": "k"}, "k@a.test"),
+        ({"email": "k@a.test", "email_verified": "false"}, "kim"),
+        ({"preferred_username": "k", "name": "Kim"}, "k"),
+        ({"preferred_username": "k" * 256, "name": "K" * 255}, "K" * 255),
+        ({"name": "Kim\n"}, "kim"),
+    ],
+    ids=["address", "unverified", "user name", "long", "unprintable"],
+)
+async def test_a_user_is_named_by_the_first_usable_claim(provider, claims, name):
+    assert (await provider.sso.user_from_jwt(provider.sign(**claims))).name == name
+
+
+async def test_a_client_id_replaces_only_the_missing_audience_of_an_access_token(provider):
+    del provider.claims["aud"]
+    provider.claims["client_id"] = "tocsin"
+    for claims in ({"aud": ["other", "tocsin"]}, {"token_use": "access"}):
+        assert await provider.sso.user_from_jwt(provider.sign(**claims))
+    for claims in ({"token_use": "id"}, {"token_use": "access", "aud": "other"}):
+        with pytest.raises(InvalidToken, match="'aud'"):
+            await provider.sso.user_from_jwt(provider.sign(**claims))
+
+
+async def test_a_session_lasts_eight_hours_whatever_that_of_a_key_does(provider):
+    await provider.sign_in()
+    assert provider.session.expires_at == NOW + 8 * HOUR
+
+
+async def test_a_provider_is_used_again_after_its_outage(provider):
+    answers, provider.answers = provider.answers, {}
+    with pytest.raises(ProviderUnavailable):
+        await provider.sso.begin_sign_in()
+    provider.answers, provider.elapsed = answers, 10
+    assert await provider.sso.begin_sign_in()
+
+
+async def test_a_browser_is_sent_only_to_a_web_address(provider):
+    provider.metadata["authorization_endpoint"] = "ftp://login.test"
+    with pytest.raises(ProviderUnavailable, match="no https URL"):
+        await provider.sso.begin_sign_in()

@@ -131,3 +131,10 @@ async def test_a_team_sees_its_own_limit_and_cannot_change_it(store):
         assert (await team.get(f"{LIMITS}/b")).status_code == 404
         assert (await team.put(f"{LIMITS}/a", json={"max_jobs": 9})).status_code == 403
         assert (await team.delete(f"{LIMITS}/a")).status_code == 403
+
+
+async def test_a_limit_of_zero_closes_only_its_own_namespace(api):
+    for name, limit, status in (("a", 1, 201), ("shop", 0, 201), ("Shop", 0, 422)):
+        await api.ask("PUT", f"/api/v1/limits/{name}", json={"max_jobs": limit}, status=status)
+    for name, status in (("a", 201), ("shop", 507)):
+        await api.ask("POST", JOBS, json=JOB, params={"namespace": name}, status=status)

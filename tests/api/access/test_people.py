@@ -19,7 +19,7 @@ from tests.api.access.callers import log
 from tests.api.harness import JOB, JOBS, KEYS
 from tests.support import build
 from tocsin.domain.formats import FORMAT
-from tocsin.domain.instant import DAY
+from tocsin.domain.instant import DAY, format_instant
 from tocsin.services.access import people
 from tocsin.store.sql.nodes.formats import store_format
 
@@ -336,3 +336,70 @@ async def test_somebody_whose_rule_is_removed_loses_session_and_links_and_can_be
 async def test_a_key_has_no_password_to_change(site):
     body = {"current_password": PHRASE, "password": OTHER_PHRASE}
     assert (await site.admin.post(f"{PASSWORD}/change", json=body)).json()["code"] == "no_password"
+
+
+async def test_a_new_role_keeps_the_namespaces_unless_it_names_others(site):
+    await site.invite(EMAIL, "viewer", "shop", "billing")
+    for more, namespaces in (({}, ["billing", "shop"]), ({"namespaces": ["shop", "*"]}, ["*"])):
+        changed = await site.admin.patch(PERSON, json={"role": "editor", **more})
+        assert changed.json()["roles"] == dict.fromkeys(namespaces, "editor")
+
+
+async def test_a_key_whose_rate_limit_is_off_may_invite(site):
+    key = await site.server.of(name="hr", role="admin", rate_limit="off")
+    assert (await site.invite(by=key)).json()["invited_by"] == "hr"
+
+
+async def test_only_accounts_count_towards_their_limit(site, monkeypatch):
+    monkeypatch.setattr(people, "MAX_ACCOUNTS", 1)
+    await site.single_sign_on("kim", "shop", email="kim@example.com", email_verified=True)
+    assert (await site.invite()).status_code == 201
+
+
+async def test_an_id_names_its_owner_although_somebody_has_it_as_a_name(site):
+    account = (await site.invite()).json()["id"]
+    await site.single_sign_on("kim", "shop", name=account)
+    assert (await site.api.get(f"{PEOPLE}/{account}"))["id"] == account
+
+
+async def test_an_admin_of_two_namespaces_revokes_a_leavers_keys_in_both(site):
+    leaver = await site.join(EMAIL, "admin", "billing", "shop")
+    for namespace in ("billing", "shop"):
+        leaver.headers["Tocsin-Namespace"] = namespace
+        await make_key(leaver, namespace)
+    admin = await site.join("lead@example.com", "admin", "billing", "shop")
+    removal = (await admin.delete(f"{PERSON}?revoke_keys=true")).json()
+    assert [key["name"] for key in removal["revoked_keys"]] == ["billing", "shop"]
+    for action in ("person.set_password", "person.remove"):
+        entries = await log(site.server, subject=EMAIL, action=action)
+        assert [entry["namespace"] for entry in entries] == ["billing", "shop"]
+
+
+async def test_only_a_global_admin_sees_somebody_without_a_role(site, store):
+    await site.single_sign_on("kim", "shop")
+    async with site_on(store, "admin@*:groups=root") as restarted:
+        restarted.api.clock.now += 1
+        assert await restarted.people(await restarted.server.of(role="admin")) == []
+        await restarted.api.ask("DELETE", f"{PEOPLE}/kim")
+    [entry] = await log(site.server, action="person.remove")
+    assert entry["namespace"] == "*"
+
+
+async def test_signing_out_a_name_reaches_all_who_have_it_and_lists_their_keys(site):
+    browsers = [
+        await site.single_sign_on(subject, "shop", name=name)
+        for subject, name in (("u1", "Kim"), ("u2", "kim"), ("u3", "Kimberly"))
+    ]
+    await make_key(site.server.client(await make_key(browsers[1], "direct")), "indirect")
+    await make_key(browsers[2], "unrelated")
+    ended = (await site.admin.post(END, json={"user": "KIM"})).json()
+    assert (ended["ended"], [key["name"] for key in ended["keys"]]) == (2, ["direct", "indirect"])
+    assert [await is_signed_in(browser) for browser in browsers] == [False, False, True]
+
+
+async def test_a_reset_lasts_a_week_until_the_invitation_is_accepted_and_then_a_day(site):
+    await site.invite()
+    for days in (7, 1):
+        link = await site.reset()
+        assert link.json()["link_expires_at"] == format_instant(build.NOW + days * DAY)
+        await site.use(link)

@@ -126,3 +126,13 @@ async def test_an_absurdly_deep_body_with_a_key_is_rejected(api: Api) -> None:
     deep = b"[" * 400 + b"]" * 400
     headers = {**KEY, "content-type": "application/json"}
     assert await api.problems("POST", JOBS, content=deep, headers=headers) == [("", "too_deep")]
+
+
+async def test_one_key_triggers_and_retries_each_of_two_jobs(api):
+    keyed = {"status": 202, "headers": {"Idempotency-Key": "nightly"}}
+    for name in ("load", "report"):
+        await api.create(name=name)
+        run = (await api.ask("POST", f"{JOBS}/{name}/trigger", **keyed)).json()
+        await api.run(ok=True)
+        retry = (await api.ask("POST", f"{EXECUTIONS}/{run['id']}/retry", **keyed)).json()
+        assert (run["job_name"], retry["job_name"]) == (name, name)

@@ -214,3 +214,26 @@ async def test_a_full_namespace_can_edit_its_pools_but_add_none(api, monkeypatch
     monkeypatch.setattr("tocsin.services.common.documents.MAX_DOCUMENTS", 1)
     for name, concurrency, status in (("db", 1, 201), ("db", 2, 200), ("other", 1, 507)):
         await api.ask("PUT", f"{POOLS}/{name}", status=status, json={"concurrency": concurrency})
+
+
+async def test_a_pause_is_explained_by_its_own_last_note(api):
+    await api.client.put(DB, json={"concurrency": 1})
+    pools = api.context.services.pools
+    for note, shown in ((None, None), ("disk", "disk"), (" ", "disk"), ("upgrade", "upgrade")):
+        await pools.with_note(note).pause("db")
+        assert (await pools.find_pause("db")).note == shown
+    await pools.resume("db")
+    assert await pools.find_pause("db") is None
+    await pools.pause("db")
+    assert (await pools.find_pause("db")).note is None
+
+
+async def test_only_a_changed_pool_gets_a_new_version_and_time(api):
+    for concurrency, version, updated in ((1, 1, 0), (1, 1, 0), (0, 2, 2)):
+        pool, _ = await api.context.services.pools.put("db", {"concurrency": concurrency})
+        assert (pool.version, pool.created_at, pool.updated_at) == (
+            version,
+            build.NOW,
+            build.NOW + updated,
+        )
+        api.clock.now += 1

@@ -111,3 +111,18 @@ async def test_the_audit_log_records_the_actor_but_no_value(gate: Guarded) -> No
     assert all(one["actor"]["name"] for one in answer.json()["items"][:5])
     for value in (VALUE, shown, rotated):
         assert value not in answer.text
+
+
+async def test_a_credential_holds_each_of_its_secrets_but_no_namesake(api):
+    for namespace in ("default", "shop"):
+        for name in "ABC":
+            await api.context.services.secrets.set(namespace, name, {"value": "text"})
+    keys = {"access_key_id": "{{ secret.A }}", "secret_access_key": "{{ secret.B }}"}
+    await api.ask(
+        "PUT",
+        "/api/v1/credentials/cloud",
+        status=201,
+        json={"type": "aws", "origins": ["https://a.test"], **keys},
+    )
+    for path, status in (("A?namespace=shop", 204), ("A", 409), ("B", 409), ("C", 204)):
+        await api.ask("DELETE", f"/api/v1/secrets/{path}", status=status)
