@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.support.alert_desk import AlertDesk
+
 SLACK = {"kind": "slack", "settings": {"token": "xoxb-1", "channel": "#ops"}}
 BODIES = {
     "channels": SLACK,
@@ -41,3 +43,24 @@ async def test_if_match_rejects_a_stale_version_and_never_creates(api, kind):
         stale = await api.ask(method, path, json=body, headers=first, status=412)
         assert stale.json()["code"] == "version_mismatch"
     assert (await api.get(path))["version"] == 2
+
+
+async def test_a_rule_keeps_settings_that_are_empty_or_zero(api):
+    await AlertDesk(api.store).open()
+    fields = {
+        "channels": [],
+        "recovered": False,
+        "skipped_percent": 0,
+        "enabled": False,
+        "escalate": {"after": "0s", "channels": ["ops"]},
+    }
+    await api.ask("PUT", "/api/v1/rules/quiet", status=201, json=fields)
+    assert fields.items() <= (await api.get("/api/v1/rules/quiet")).items()
+
+
+async def test_every_channel_of_a_rule_must_exist_in_its_namespace(api):
+    await AlertDesk(api.store).open()
+    for namespace, names in (("default", ["ops", "typo"]), ("shop", ["ops"])):
+        body = {"channels": names, "escalate": {"after": "1h", "channels": names}}
+        problems = await api.problems("PUT", f"/api/v1/rules/db?namespace={namespace}", json=body)
+        assert dict(problems) == dict.fromkeys(("channels", "escalate.channels"), "unknown_channel")

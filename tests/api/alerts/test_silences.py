@@ -8,6 +8,7 @@ from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, MINUTE, NOW, every
 from tocsin.domain.alerts.rules_and_silences import FOREVER
 from tocsin.domain.instant import format_instant
+from tocsin.engine.maintenance.retention import MonitorRetention
 
 QUIET, TOMORROW = "/api/v1/silences/quiet", format_instant(NOW + DAY)
 
@@ -119,3 +120,18 @@ async def test_a_limited_key_sees_only_the_silences_of_its_own_monitors(store):
         client = await server.of(tags=["ops"])
         active = await client.get("/api/v1/silences:active", params={"monitor": ids})
         assert [silence["subject_ids"] for silence in active.json()["items"]] == [ids[1:]]
+
+
+@pytest.mark.parametrize(
+    ("trusted", "kept"), [(True, ["endless", "recent"]), (False, ["endless", "old", "recent"])]
+)
+async def test_retention_deletes_old_silences_of_any_namespace_if_the_clock_is_trusted(
+    api, trusted, kept
+):
+    for name, end in {"endless": None, "old": format_instant(NOW), "recent": TOMORROW}.items():
+        await api.ask(
+            "PUT", f"/api/v1/silences/{name}?namespace=shop", status=201, json={"ends_at": end}
+        )
+    await MonitorRetention(store=api.store, keep=DAY, trusts=lambda _: trusted).step(NOW + 2 * DAY)
+    listed = await api.get("/api/v1/silences", namespace="shop")
+    assert [silence["name"] for silence in listed["items"]] == kept

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.api.access.callers import guarded
-from tests.api.monitors.single_monitor import SYNC, ping_url, wait_until
+from tests.api.monitors.single_monitor import SYNC, ping_url, send, wait_until
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import DAY, HOUR, NOW
 from tests.support.monitors import monitor
@@ -79,3 +79,26 @@ async def test_a_limited_key_cannot_give_its_monitor_the_slug_or_tags_of_others(
         assert (await client.patch(SYNC, json={"slug": "payroll"})).is_client_error
         assert (await client.patch(SYNC, json={"tags": ["finance"]})).is_client_error
         assert (await client.patch(SYNC, json={"slug": "free"})).is_success
+
+
+async def test_a_monitor_keeps_settings_that_are_empty_or_zero_through_an_edit(api):
+    durations = (
+        "grace",
+        "early",
+        "clock_change_grace",
+        "outage_wait",
+        "reopen_within",
+        "reopen_quiet",
+    )
+    fields = dict.fromkeys(durations, "0s") | {"channels": []}
+    await ping_url(api)
+    for patch in (fields, {"title": "Sync"}):
+        assert fields.items() <= (await api.ask("PATCH", SYNC, json=patch)).json().items()
+
+
+async def test_cancelling_one_run_leaves_the_others(api):
+    await ping_url(api)
+    for run in "ab":
+        await send(api, "started", run=run)
+    for run, status in (("a", 200), ("a", 409), ("b", 200)):
+        await api.ask("POST", f"{SYNC}/cancel", status=status, params={"run": run})

@@ -496,3 +496,19 @@ async def test_other_origins_are_excluded_without_authentication_or_by_a_list(ap
         for client in (api.client, listed.api.client):
             response = await client.get(ALL, headers={"Origin": "https://dashboard.example"})
             assert "access-control-allow-origin" not in response.headers
+
+
+async def test_the_list_has_the_checks_of_every_page(api, monkeypatch):
+    monkeypatch.setattr("tocsin.services.monitors.healthchecks_api._PAGE", 2)
+    for name in "abc":
+        await make(api, name=name)
+    assert sorted(check["name"] for check in (await ask(api, "GET", ALL))["checks"]) == [
+        "a",
+        "b",
+        "c",
+    ]
+
+
+async def test_a_check_is_a_duplicate_only_if_all_unique_fields_match(api):
+    for grace, status in ((60, 201), (120, 201), (120, 200)):
+        await make(api, status, name="sync", grace=grace, unique=["name", "grace"])

@@ -4,7 +4,7 @@ import pytest
 
 from tests.api.access.callers import guarded
 from tests.api.harness import Api
-from tests.api.monitors.single_monitor import SYNC, ping_url
+from tests.api.monitors.single_monitor import SYNC, ping_url, send
 from tests.support.build import DAY, HOUR, MINUTE, NOW
 from tocsin.domain.instant import format_instant
 from tocsin.domain.monitors.state import Report, ReportStatus
@@ -131,3 +131,19 @@ def test_a_clock_that_is_ahead_dates_no_report_in_the_future():
     sender = Sender(source="reports", sent_at=NOW, queued=message)
     sent = Report(id="1", status=ReportStatus.SUCCEEDED, at=NOW, client_time=NOW + HOUR)
     assert sender.apply_queue_metadata(sent).happened_at == NOW
+
+
+async def test_a_field_of_a_report_is_refused_without_its_status_or_a_run_id(api):
+    await ping_url(api)
+    for field, value, others in (
+        ("will_retry", True, {"status": "failed"}),
+        ("part", "eu", {"status": "failed"}),
+        ("new_parts", ["eu"], {"status": "succeeded"}),
+        ("blocked", True, {"status": "log", "error": "no worker"}),
+    ):
+        body = {"run": field, field: value, **others}
+        for mistake in ({"run": None}, {"status": "started"}):
+            assert await api.problems("POST", f"{SYNC}/reports", json=body | mistake) == [
+                (field, "conflict")
+            ]
+        await send(api, **body)

@@ -7,7 +7,7 @@ from functools import partial
 import pytest
 
 from tests.support.alert_desk import AlertDesk, delivered
-from tests.support.build import HOUR, MINUTE, NOW, SECOND
+from tests.support.build import HOUR, MINUTE, NOW, SECOND, every
 from tests.support.engine_lab import turns
 from tests.support.monitors import report
 from tests.support.stores import InMemory
@@ -339,3 +339,13 @@ async def test_a_failed_edit_marks_its_channel_as_failing_until_the_retry(desk):
     [retry] = await desk.claim_messages()
     await desk.store.record_attempt(retry, delivered(retry, desk.clock.now()))
     assert await desk.store.failing_channels("default") == {}
+
+
+async def test_a_message_about_missed_monitors_has_the_last_success_of_three():
+    desk = await AlertDesk(InMemory()).open()
+    for name in "abcd":
+        await desk.monitor(name, schedule=every(HOUR))
+    await desk.succeed(*"abcd")
+    await desk.wait(70 * MINUTE)
+    missed = desk.channels.news[-1].notice.incident.subjects
+    assert [monitor.last_success_at for monitor in missed] == [NOW, NOW, NOW, None]

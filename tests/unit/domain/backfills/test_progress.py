@@ -4,13 +4,41 @@ from dataclasses import replace
 
 import pytest
 
-from tests.support.build import HOUR, MINUTE, NOW, attempt, failed_attempt
+from tests.support.build import (
+    DAY,
+    HOUR,
+    MINUTE,
+    NO_LIMITS,
+    NOW,
+    attempt,
+    every,
+    execution,
+    failed_attempt,
+    job,
+    new_job,
+)
+from tests.support.stores import InMemory
 from tests.unit.domain.periods.runs import JOB, run
-from tocsin.domain.backfills.model import Backfill, add_failure, apply_result
-from tocsin.domain.backfills.pacing import estimate_duration, is_held
-from tocsin.domain.executions.model import ErrorKind, Reason
-from tocsin.domain.jobs.model import JobStatus
+from tocsin.domain.backfills.model import (
+    Backfill,
+    BackfillState,
+    add_failure,
+    apply_result,
+    end_if_done,
+)
+from tocsin.domain.backfills.pacing import (
+    OpenWait,
+    PoolDemand,
+    Surroundings,
+    advance,
+    estimate_duration,
+    expect_releases,
+    is_held,
+)
+from tocsin.domain.executions.model import ErrorKind, Reason, TriggerKind
+from tocsin.domain.jobs.model import JobStatus, Overlap
 from tocsin.domain.periods.identity import PeriodKey
+from tocsin.domain.pools.model import Pool, PoolLoad
 
 LOST = attempt(error_kind=ErrorKind.LOST)
 
@@ -104,3 +132,97 @@ def test_the_estimate_is_twice_the_longest_successful_attempt():
     retried = (failed_attempt(duration_ms=9_000), attempt(2, duration_ms=2_000))
     successes = [run("succeeded", attempts=attempts) for attempts in (retried, (attempt(),), ())]
     assert 4_000 < estimate_duration(JOB.spec, successes, waited=0) < 5_000
+
+
+@pytest.mark.parametrize(
+    "fields", [{"failed": 1}, {"uncertain": 1}, {"blocked": ((NOW, HOUR, 1),)}]
+)
+def test_a_backfill_fails_if_any_period_is_left_undone(fields):
+    assert end_if_done(replace(backfill(**fields), periods=()), NOW).state == "failed"
+
+
+@pytest.mark.parametrize(
+    ("fields", "allowed"),
+    [
+        ({}, {"in_doubt"}),
+        ({"repair": True}, set()),
+        ({"repeat_uncertain": True}, {"uncertain", "in_doubt"}),
+        ({"repair": True, "selected": True}, {"uncertain", "unknown", "in_doubt"}),
+        ({"all": True}, {"settled", "uncertain", "unknown", "in_doubt"}),
+    ],
+)
+def test_a_backfill_repeats_only_what_its_request_allows(fields, allowed):
+    consent = backfill(**fields).consent
+    assert {
+        name for name in ("settled", "uncertain", "unknown", "in_doubt") if getattr(consent, name)
+    } == allowed
+
+
+@pytest.mark.parametrize(
+    ("second_runs", "releases"), [(True, (NOW, NOW)), (False, (NOW + 1, NOW + 3))]
+)
+def test_a_chain_is_about_to_start_only_if_every_parent_expects_a_result(second_runs, releases):
+    waits = [
+        OpenWait("1", "merge", "eu", NOW + 1, True),
+        OpenWait("1", "merge", "us", NOW + 2, second_runs),
+        OpenWait("2", "report", "merge", NOW + 3, False),
+    ]
+    found = expect_releases(waits, NOW)
+    assert (found["merge"], found["report"]) == releases
+
+
+async def advanced(job, progress=None, **fields):
+    """Check a backfill once, whose runs take a second."""
+    quiet = Surroundings(
+        job=job, unfinished=(), next_due=None, estimate=1_000, pool=None, parents=()
+    )
+    store = InMemory()
+    await store.create_jobs([new_job(job, after=NOW + DAY)], limits=NO_LIMITS)
+    after, _ = await store.read_periods(
+        lambda reader: advance(reader, progress or backfill(all=True), replace(quiet, **fields)),
+        now=NOW + DAY,
+    )
+    return after
+
+
+def hourly(**fields):
+    return job("load", every(HOUR), created_at=NOW + DAY, **fields)
+
+
+@pytest.mark.parametrize(
+    ("overlap", "hour", "trigger", "wait"),
+    [
+        ("allow", 5, "schedule", None),
+        ("allow", 0, "schedule", "other_run"),
+        ("allow", 5, "backfill", "other_run"),
+        ("skip", 5, "schedule", "other_run"),
+    ],
+)
+async def test_a_backfill_waits_for_any_run_that_it_must_not_overlap(overlap, hour, trigger, wait):
+    load = hourly(overlap=Overlap(overlap))
+    runs = (
+        execution(load, NOW + DAY),
+        execution(load, NOW + hour * HOUR, trigger=TriggerKind(trigger)),
+    )
+    assert (await advanced(load, unfinished=runs)).waiting_for == wait
+
+
+@pytest.mark.parametrize(
+    ("has_waiters", "due", "wait"), [(False, 1, None), (False, 2, "pool"), (True, 0, "pool")]
+)
+async def test_a_backfill_leaves_the_slots_that_other_runs_need(has_waiters, due, wait):
+    load = PoolLoad(pool=Pool(concurrency=3), running=1, bucket=None, now=NOW)
+    demand = PoolDemand(load, has_waiters, lambda _until: due)
+    assert (await advanced(hourly(pool="db"), pool=demand)).waiting_for == wait
+
+
+@pytest.mark.parametrize("status", [JobStatus.CANCELLED, JobStatus.DELETED])
+async def test_a_backfill_ends_with_its_job(status):
+    assert (await advanced(hourly(status=status))).state == "cancelled"
+
+
+@pytest.mark.parametrize(("running", "state"), [(None, "cancelled"), ("7", "running")])
+async def test_a_backfill_ends_after_its_run_if_any_followed_one_is_cancelled(running, state):
+    parents = backfill(), backfill(state=BackfillState.CANCELLED)
+    progress = backfill(upstream=("eu", "us"), execution_id=running)
+    assert (await advanced(hourly(), progress, parents=parents)).state == state

@@ -112,3 +112,31 @@ def test_a_success_code_does_not_turn_a_log_into_a_success():
 def test_a_run_that_began_during_the_recovering_one_keeps_its_deadline():
     watching = Watching(longest_run=HOUR).fail(NOW).start(NOW + 5, "a").start(NOW + 6, "b")
     assert watching.succeed(NOW + 9, "a").look(NOW + DAY).signs == ["down", "up", "down"]
+
+
+@pytest.mark.parametrize(
+    ("duration", "health"), [(0, "down"), (MINUTE - 1, "down"), (MINUTE, "up"), (None, "up")]
+)
+def test_a_run_of_exactly_the_shortest_duration_succeeds(duration, health):
+    assert Watching(shortest_run=MINUTE).succeed(NOW, duration=duration).health == health
+
+
+def test_a_further_failure_keeps_the_start_of_the_downtime():
+    signal = Watching().fail(NOW + HOUR).fail(NOW + 2 * HOUR).signals[-1]
+    assert (signal.since, signal.count) == (NOW + HOUR, 2)
+
+
+@pytest.mark.parametrize(("result", "due"), [("succeed", 3), ("fail", 1)])
+def test_only_a_manual_success_makes_up_for_a_missed_run(result, due):
+    watching = Watching(every(HOUR)).succeed(NOW).look(NOW + 2 * HOUR)
+    assert getattr(watching, result)(NOW + 2 * HOUR, manual=True).state.due_at == NOW + due * HOUR
+
+
+def test_a_run_that_waits_for_its_retry_needs_no_heartbeats():
+    watching = (
+        Watching(stale_after=MINUTE)
+        .start(NOW, "a")
+        .hear(ReportStatus.LOG, NOW + 1, run="a", will_retry=True)
+    )
+    assert watching.look(NOW + HOUR).health == "up"
+    assert watching.start(NOW + HOUR, "a").look(NOW + HOUR + MINUTE).state.trouble == "stale"

@@ -128,3 +128,33 @@ def test_a_delayed_run_is_judged_by_the_schedules_of_its_time(ran_at, due):
     watching = Watching(NIGHTLY).succeed(NOW).revise(DUE + MINUTE, schedule=None)
     watching.revise(now, schedule=cron("0 3 * * *"))
     assert watching.succeed(now, delay=now - ran_at).state.due_at == due
+
+
+@pytest.mark.parametrize("end", ["resume", "succeed"])
+def test_a_resume_or_a_success_restarts_both_counts(end):
+    watching = Watching(every(HOUR), failures=2, misses=2).fail(NOW).look(NOW + 2 * HOUR)
+    assert (watching.state.failures, watching.state.misses) == (1, 1)
+    if end == "resume":
+        watching.pause(NOW + 2 * HOUR)
+    state = getattr(watching, end)(NOW + 2 * HOUR).state
+    assert (state.failures, state.misses, state.failed_at) == (0, 0, None)
+
+
+def test_a_run_from_before_a_pause_does_not_overrun_after_it():
+    watching = Watching(longest_run=HOUR).start(NOW, "a").pause(NOW + 1).resume(NOW + 2)
+    assert watching.look(NOW + DAY).signals == []
+
+
+@pytest.mark.parametrize(
+    ("fields", "troubles"),
+    [
+        ({"failures": 2, "misses": 2}, []),
+        ({"failures": 1}, ["failed"]),
+        ({"misses": 1}, ["missed"]),
+    ],
+)
+def test_a_lowered_threshold_that_is_reached_alerts_at_once(fields, troubles):
+    watching = Watching(every(HOUR), failures=3, misses=3).fail(NOW).look(NOW + 2 * HOUR)
+    assert [
+        signal.trouble for signal in watching.revise(NOW + 2 * HOUR, **fields).signals
+    ] == troubles

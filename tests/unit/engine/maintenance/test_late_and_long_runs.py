@@ -25,3 +25,10 @@ async def test_a_call_is_late_by_the_rule_of_its_own_namespace(name, delay, aler
     calls = [(claim(job(namespace=name)), 2 * SECOND)]
     detector = OverrunDetector(store=InMemory(), calls=lambda: calls, policies=lambda: policies)
     assert await detector.step(NOW + delay + 2 * SECOND) == alerts
+
+
+async def test_a_call_alerts_once_for_each_limit_even_below_a_minute():
+    policies = {"default": AlertPolicy(rules=(Rule(late=SECOND, longest=5 * SECOND),))}
+    calls = [(claim(job()), 6 * SECOND)]
+    detector = OverrunDetector(store=InMemory(), calls=lambda: calls, policies=lambda: policies)
+    assert [await detector.step(NOW + 9 * SECOND) for _ in range(2)] == [2, 0]
