@@ -6,15 +6,19 @@ from functools import partial
 import pytest
 
 from tests.support.alert_desk import AlertDesk
-from tests.support.build import DAY, HOUR, NOW
+from tests.support.build import (
+    DAY,
+    HOUR,
+    NOW,
+)
 from tests.support.monitors import monitor, report
 from tests.support.stores import InMemory
 from tocsin.domain.errors import InvalidInput
 from tocsin.domain.monitors.apply_report import apply_report
 from tocsin.domain.monitors.model import Health
-from tocsin.domain.monitors.pauses_and_edits import apply_clock_reset
+from tocsin.domain.monitors.pauses_and_edits import apply_clock_reset, initial_state
 from tocsin.domain.monitors.state import ReportStatus
-from tocsin.store.port.monitors import MonitorQuery, MonitorSort
+from tocsin.store.port.monitors import MonitorQuery, MonitorSort, MonitorWithState
 
 
 @pytest.fixture
@@ -77,3 +81,99 @@ async def test_a_rewind_continues_after_its_cursor(desk):
         NOW,
         NOW - HOUR,
     ]
+
+
+async def add_in_state(store, made, **state):
+    current = MonitorWithState(monitor=made, state=replace(initial_state(made.spec, NOW), **state))
+    await store.add_monitor(current, limit=99)
+
+
+async def test_monitors_sort_by_urgency_and_are_late_only_after_their_due_time(desk):
+    await add_in_state(desk.store, monitor("up"), health=Health.UP, due_at=NOW)
+    await add_in_state(desk.store, monitor("late"), health=Health.UP, due_at=NOW - 1)
+    for health in (Health.PAUSED, Health.NEW, Health.UNKNOWN, Health.DOWN):
+        await add_in_state(desk.store, monitor(health.value), health=health, due_at=NOW - 1)
+
+    page = await desk.store.list_monitors(MonitorQuery(sort=MonitorSort.HEALTH, now=NOW))
+
+    assert " ".join(found.monitor.name for found in page.items) == "down unknown late new paused up"
+    assert (await desk.store.count_monitors(None, NOW)).healths == dict.fromkeys(Health, 1)
+
+
+async def test_new_and_unknown_monitors_count_as_silent_once_they_alert(desk):
+    for health in (Health.NEW, Health.UNKNOWN, Health.DOWN):
+        for alerting in (False, True):
+            await add_in_state(desk.store, monitor(tags=("db",)), health=health, alerting=alerting)
+    await desk.monitor("other", tags=("web",))
+    await desk.monitor("foreign", tags=("db",), namespace="ops")
+
+    count = await desk.store.count_monitors("default", NOW, "db")
+
+    assert (count.silent, count.total) == (2, 6)
+
+
+async def test_identifiers_find_only_the_monitors_of_their_namespace(desk):
+    own, foreign = [
+        await desk.monitor("sync", scheduler_id="1", namespace=name) for name in ("shop", "ops")
+    ]
+    store = desk.store
+
+    assert await store.find_monitor("shop", foreign.id) is None
+    for made in (own, foreign):
+        found = await store.find_monitor(made.namespace, "sync")
+        assert found.monitor == made
+        assert await store.find_by_scheduler_id(made.namespace, "1") == found
+        assert await store.find_by_slug(made.namespace, "sync") == [found]
+
+
+async def test_a_report_limit_spares_transitions_and_other_monitors(desk):
+    short, other = await desk.monitor("short", max_reports=1), await desk.monitor("other")
+    await desk.fail("other", "short", body=b"log")
+    (trimmed,) = await desk.store.list_reports(short.id)
+
+    for _ in range(2):
+        await desk.succeed("short")
+
+    (spared,) = await desk.store.list_reports(other.id)
+    assert await desk.store.load_report_body(other.id, spared.id) == b"log"
+    assert await desk.store.load_report_body(short.id, spared.id) is None
+    assert await desk.store.load_report_body(short.id, trimmed.id) is None
+    assert len(await desk.store.list_transitions(short.id)) == 2
+
+
+async def test_a_monitors_own_retention_replaces_the_default_in_either_direction(desk):
+    made = [
+        await desk.monitor(name, retention=own)
+        for name, own in (("a", HOUR), ("b", None), ("c", 2 * DAY))
+    ]
+    await desk.succeed("a", "b", "c")
+
+    for now, expected in ((NOW + DAY, [0, 1, 1]), (NOW + DAY + 1, [0, 0, 1])):
+        await desk.store.purge_reports(after=None, now=now, keep=DAY)
+        assert [len(await desk.store.list_reports(each.id)) for each in made] == expected
+
+
+async def test_a_full_batch_of_a_rewind_returns_its_last_id(desk, monkeypatch):
+    monkeypatch.setattr("tocsin.store.sql.monitors.store.CHUNK", 2)
+    ids = sorted([(await desk.monitor(name)).id for name in "abc"])
+
+    assert await desk.store.rewind_monitors(apply_clock_reset, after=None, now=NOW) == ids[1]
+
+
+async def test_new_tags_replace_only_those_of_the_edited_monitor(desk):
+    for name in "ab":
+        await desk.monitor(name, tags=("old",))
+
+    await desk.revise("a", tags=("new",))
+
+    for tag, name in (("new", "a"), ("old", "b")):
+        page = await desk.store.list_monitors(MonitorQuery(any_tags=("unused", tag)))
+        assert [found.monitor.name for found in page.items] == [name]
+
+
+@pytest.mark.parametrize(("since", "starts"), [(0, [10, 40]), (30, [10, 40]), (31, [40]), (61, [])])
+async def test_outages_are_the_longer_gaps_that_ended_since_an_instant(desk, since, starts):
+    for offset in (0, 10, 30, 40, 60):
+        await desk.store.record_availability(NOW + offset, gap=10)
+
+    assert [outage.start - NOW for outage in await desk.store.outages(NOW + since)] == starts
