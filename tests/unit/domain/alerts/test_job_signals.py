@@ -6,6 +6,7 @@ import pytest
 
 from tests.support import build
 from tests.support.build import HOUR, MINUTE, NOW, SECOND
+from tocsin.domain.alerts.grouping import GroupingInput, apply_signals
 from tocsin.domain.alerts.incident import Trouble
 from tocsin.domain.alerts.job_signals import (
     failure_signal,
@@ -16,7 +17,9 @@ from tocsin.domain.alerts.job_signals import (
 )
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule, RunLimits
 from tocsin.domain.alerts.subjects import job_info
+from tocsin.domain.dependencies.model import ParentWait
 from tocsin.domain.executions.model import Reason, TriggerKind
+from tocsin.domain.executions.run_context import RunContext
 from tocsin.domain.jobs.model import JobStatus, Overlap
 from tocsin.domain.targets.http import HttpTarget
 
@@ -99,3 +102,35 @@ def test_a_stopped_job_alerts_only_for_runs_that_were_requested_later(status):
     info = job_info(replace(JOB, status=status))
     assert not info.is_expected(miss_signal(build.triggered(JOB, NOW)))
     assert info.is_expected(miss_signal(build.triggered(JOB, NOW + 1)))
+
+
+@pytest.mark.parametrize(
+    ("trouble", "count", "unfinished", "paused"),
+    [
+        ("failed", 3, 0, True),
+        ("failed", 4, 1, True),
+        ("failed", 3, 1, False),
+        ("missed", 3, 0, False),
+    ],
+)
+def test_only_finished_failures_make_a_rule_pause_a_job(trouble, count, unfinished, paused):
+    signal = replace(
+        failure_signal(build.execution(JOB), count=count, since=NOW),
+        trouble=Trouble(trouble),
+        unfinished=unfinished,
+    )
+    stored = GroupingInput(
+        subjects={JOB.id: job_info(JOB)},
+        memberships=(),
+        incidents=(),
+        policies={"default": AlertPolicy(rules=(Rule(pause_after=3),))},
+    )
+    assert bool(apply_signals([signal], stored, NOW, ids=iter([("id", 1)])).pauses) is paused
+
+
+def test_a_run_that_gave_up_is_grouped_by_its_remotest_cause():
+    wait = ParentWait(since=NOW, causes=("parent", "grandparent"))
+    signal = miss_signal(
+        build.execution(JOB, reason=Reason.UPSTREAM, context=RunContext(wait=wait))
+    )
+    assert (signal.cause, signal.blocked_by) == ("upstream:grandparent", wait.causes)

@@ -7,9 +7,8 @@ import pytest
 from tests.support import build
 from tests.support.alerts import subject
 from tests.support.build import DAY, HOUR, MINUTE, NOW, SECOND
-from tests.support.monitors import outage
-from tocsin.domain.alerts.incident import SubjectKind
-from tocsin.domain.alerts.job_deadlines import Allowance, LostPeriods, grace_after_outage
+from tocsin.domain.alerts.incident import SubjectKind, Trouble
+from tocsin.domain.alerts.job_deadlines import Allowance, LostPeriods
 from tocsin.domain.alerts.overdue_jobs import JobActivity, check_job
 from tocsin.domain.alerts.rules_and_silences import Rule
 from tocsin.domain.deferred.attempts import DeferredAttempt, Phase
@@ -186,13 +185,6 @@ def test_a_deferred_run_starts_when_its_worker_does(phase, error):
     assert (verdict.signal.trouble, verdict.signal.error) == ("late", error)
 
 
-@pytest.mark.parametrize(
-    ("uptime", "grace"), [(5 * MINUTE - 1, 30 * SECOND), (5 * MINUTE, 5 * MINUTE)]
-)
-def test_an_outage_soon_after_another_postpones_deadlines_only_briefly(uptime, grace):
-    assert grace_after_outage(outage(NOW + uptime, LATER), outage(NOW - HOUR, NOW)) == grace
-
-
 def test_a_job_with_an_unreadable_definition_still_misses_its_lost_period():
     signal = check(
         job=None,
@@ -209,3 +201,45 @@ def test_a_job_with_an_unreadable_definition_still_misses_its_lost_period():
 def test_a_wait_for_parents_is_a_miss_five_minutes_after_its_end(wait, until):
     signal = check(awaiting_parents=[build.execution(JOB, context=RunContext(wait=wait))]).signal
     assert (signal.trouble, signal.at) == ("missed", until + 5 * MINUTE)
+
+
+@pytest.mark.parametrize(
+    ("troubles", "reported"),
+    [
+        ((), "failed"),
+        ((Trouble.LATE, Trouble.MISSED), "missed"),
+        ((Trouble.LATE,), "late"),
+        ((Trouble.STALE,), "failed"),
+    ],
+)
+def test_the_worst_problem_that_the_rule_covers_is_reported(troubles, reported):
+    runs = [build.triggered(JOB), build.execution(JOB, attempts=(build.failed_attempt(),))]
+    assert (
+        check(rule=Rule(late=MINUTE, troubles=troubles), unfinished=runs).signal.trouble == reported
+    )
+
+
+def test_replaced_runs_and_overdue_retries_count_as_failures():
+    runs = [
+        build.execution(JOB, due, attempts=(build.failed_attempt(),))
+        for due in (NOW, NOW + HOUR, LATER)
+    ]
+    signal = check(unfinished=runs, failures=3, replaced=4).signal
+    assert (signal.count, signal.unfinished) == (9, 2)
+
+
+def test_a_job_is_checked_again_at_its_first_deadline():
+    assert check(NOW, rule=Rule(late=MINUTE), unclaimed_due=NOW).check_at == NOW + MINUTE
+
+
+def test_after_a_manual_close_the_next_unclaimed_time_alerts():
+    assert check(unclaimed_due=NOW, dismissed_at=NOW + 5 * MINUTE).signal.since == NOW + MINUTE
+
+
+@pytest.mark.parametrize(
+    ("facts", "sign"), [({}, "up"), ({"awaiting_parents": [build.execution(JOB)]}, None)]
+)
+def test_a_marked_period_recovers_a_job_unless_the_reported_run_awaits_parents(facts, sign):
+    down = replace(DOWN, execution_id=build.execution(JOB).id)
+    signal = check(NOW + 2 * MINUTE, subject=down, marked=[succeeded(1)], **facts).signal
+    assert (signal and signal.sign) == sign

@@ -1,5 +1,7 @@
 """What is reverted after the clock was ahead."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.support.build import (
@@ -8,6 +10,7 @@ from tests.support.build import (
     MINUTE,
     NOW,
     SECOND,
+    every,
     execution,
     failed_attempt,
     job,
@@ -15,7 +18,8 @@ from tests.support.build import (
     triggered,
 )
 from tocsin.domain.claims.clock_rewind import plan_rewind, rewind_execution
-from tocsin.domain.executions.model import State
+from tocsin.domain.executions.model import ErrorKind, State
+from tocsin.domain.jobs.model import JobStatus
 
 JOB = job()
 
@@ -44,3 +48,32 @@ def test_a_retry_waits_only_the_delay_after_its_last_attempt(started_at, delay):
     )
     retry = execution(JOB, NOW - MINUTE, attempts=attempts, available_at=NOW + DAY + 7 * SECOND)
     assert rewind_execution(retry, JOB, NOW).available_at == NOW + delay
+
+
+@pytest.mark.parametrize("status", [JobStatus])
+def test_an_active_or_completed_job_continues_at_the_first_time_that_has_not_run(status):
+    runs = [execution(JOB, NOW + minute * MINUTE, state=State.SUCCEEDED) for minute in (1, 2)]
+    runs.append(triggered(JOB, NOW + 3 * MINUTE))
+    rewound = plan_rewind(replace(JOB, status=status), None, runs, now=NOW).timer
+    assert (rewound and rewound.fire_at) == (
+        NOW + 3 * MINUTE if status in {"active", "completed"} else None
+    )
+
+
+@pytest.mark.parametrize(
+    ("error", "delay"), [(ErrorKind.HTTP_STATUS, HOUR), (ErrorKind.TIMEOUT, SECOND)]
+)
+def test_a_retry_keeps_a_delay_that_its_target_may_have_requested(error, delay):
+    retry = execution(
+        JOB, attempts=(failed_attempt(error_kind=error, duration_ms=0),), available_at=NOW + HOUR
+    )
+    assert rewind_execution(retry, JOB, NOW).available_at == NOW + delay
+
+
+@pytest.mark.parametrize(
+    ("saved", "moves"),
+    [({"created_at": NOW + DAY}, True), ({"updated_at": NOW + DAY}, True), ({}, False)],
+)
+def test_a_future_interval_moves_only_if_it_began_when_the_job_was_saved(saved, moves):
+    ahead = job(schedule=every(HOUR, anchor=NOW + DAY), **saved)
+    assert (plan_rewind(ahead, None, [], now=NOW).job is not None) is moves

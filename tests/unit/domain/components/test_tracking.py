@@ -86,3 +86,25 @@ def test_the_installation_alerts_default_or_else_the_first_namespace_with_a_chan
         for name in ("shop", "default", "crm", "ads")
     }
     assert home_namespace(policies) == home
+
+
+def test_a_problem_of_several_nodes_is_as_bad_as_the_worst_report():
+    found = replace(observe(WARNING), seen=[(WARNING, "a"), (CRITICAL, "b")])
+    [signal] = ProblemTracker().compare(found, NOW).signals
+    assert (signal.trouble, signal.host) == ("unavailable", "a, b")
+
+
+@pytest.mark.parametrize(
+    ("complete", "gap", "ends"), [(True, 30, True), (False, 30, False), (True, 31, False)]
+)
+def test_neither_a_failed_check_nor_an_outage_ends_a_problem(complete, gap, ends):
+    tracker, found = ProblemTracker(), replace(observe(WARNING), complete=complete)
+    tracker.compare(found, NOW)
+    assert bool(tracker.compare(found, NOW + gap * SECOND).deleted) is ends
+
+
+@pytest.mark.parametrize(("home", "detailed"), [("default", True), ("shop", False)])
+def test_only_the_default_namespace_learns_the_details_of_the_installation(home, detailed):
+    found = replace(observe(WARNING, home=home), seen=[(CRITICAL, "a")])
+    signal = ProblemTracker().compare(found, NOW).signals[-1]
+    assert (signal.error == CRITICAL.cause, signal.host == "a") == (detailed, detailed)

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.build import DAY, HOUR, MINUTE, NOW, at, cron, job
+from tests.support.build import DAY, HOUR, MINUTE, NOW, at, cron, every, job
 from tests.support.monitors import Watching, monitor, report
 from tests.unit.domain.schedule import office
 from tocsin.domain.alerts.incident import SubjectKind
@@ -61,3 +61,16 @@ def test_a_success_does_not_count_for_a_later_run_that_goes_on():
     watching = Watching(HOURLY).start(NOW, "a").start(NOW + 1, "b").start(NOW + HOUR, "c")
     results = find_monitor_results(FEED, watching.succeed(NOW + HOUR + MINUTE, "a").state)
     assert [result.period for result in results if result.succeeded] == [NOW]
+
+
+@pytest.mark.parametrize(("standby", "since"), [(False, NOW + HOUR + 1), (True, NOW + 2 * HOUR)])
+def test_a_parent_without_fixed_times_counts_since_the_childs_last_time(standby, since):
+    child = job("mail", HOURLY, after=(Parent(name="load"), Parent(name="feed", standby=standby)))
+    parent = LinkedParent(kind=SubjectKind.MONITOR, id="1", subject=monitor("feed", every(HOUR)))
+    need = find_need(child, 1, parent, NOW + 2 * HOUR)
+    assert (need.accepts(since - 1), need.accepts(since)) == (False, True)
+
+
+@pytest.mark.parametrize(("early", "period"), [(5 * MINUTE, NOW), (5 * MINUTE + 1, NOW - HOUR)])
+def test_a_run_that_begins_a_little_early_is_for_the_coming_period(early, period):
+    assert period_of_run(FEED.spec, NOW - early) == period
