@@ -50,7 +50,7 @@ def test_a_retry_waits_only_the_delay_after_its_last_attempt(started_at, delay):
     assert rewind_execution(retry, JOB, NOW).available_at == NOW + delay
 
 
-@pytest.mark.parametrize("status", [JobStatus])
+@pytest.mark.parametrize("status", JobStatus)
 def test_an_active_or_completed_job_continues_at_the_first_time_that_has_not_run(status):
     runs = [execution(JOB, NOW + minute * MINUTE, state=State.SUCCEEDED) for minute in (1, 2)]
     runs.append(triggered(JOB, NOW + 3 * MINUTE))
