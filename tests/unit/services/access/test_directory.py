@@ -4,18 +4,10 @@ import pytest
 
 from tests.support.access import build_key, build_session
 from tests.support.build import NOW
-from tests.support.stores import InMemory
 from tocsin.domain.access.people import OWN_ISSUER, PasswordLink, Person
 from tocsin.domain.access.permissions import UNLIMITED, Grant, Role
 from tocsin.domain.access.sso_users import Identity
 from tocsin.services.access.directory import Directory
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 def identity(name, issuer="provider"):

@@ -8,18 +8,10 @@ from tests.support.access import build_audit
 from tests.support.build import (
     NOW,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.access.audit import Actor, AuditSubject
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port.access import ActionQuery, AuditQuery
 from tocsin.store.sql.common.ids import CHUNK
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 def entry(offset, action="job.pause", subject="a", **fields):

@@ -3,25 +3,15 @@
 from dataclasses import replace
 from functools import partial
 
-import pytest
-
 from tests.support.access import build_key, build_session
 from tests.support.build import (
     HOUR,
     NOW,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.access.people import OWN_ISSUER, PasswordLink, Person
 from tocsin.domain.access.permissions import Role
 from tocsin.domain.access.sso_users import Identity
 from tocsin.services.common.ids import Uuid7
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 async def add_account(store, name, **fields):

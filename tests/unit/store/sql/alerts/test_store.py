@@ -17,20 +17,12 @@ from tests.support.drive import (
     change,
     trigger,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident import Severity
 from tocsin.domain.alerts.notification import NotificationType
 from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port.alerts import Delivery, IncidentQuery
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 async def deliver(store, offset, channel="ops", namespace="default", error=None):

@@ -20,17 +20,9 @@ from tests.support.drive import (
     join,
     record,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.executions.model import ErrorKind, State
 from tocsin.domain.executions.retention import Retention
 from tocsin.store.port import ExecutionQuery
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 @pytest.fixture(autouse=True)

@@ -28,7 +28,6 @@ from tests.support.drive import (
     record,
     trigger,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.executions.model import State
 from tocsin.domain.executions.retry_policy import RetryPolicy
 from tocsin.domain.jobs.model import JobStatus, Overlap
@@ -39,13 +38,6 @@ from tocsin.store.port import JobQuery, JobSort
 
 ON_DEMAND = Schedule(kind=OnDemand())
 LATER = every(HOUR, anchor=NOW + HOUR)
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 @pytest.fixture(autouse=True)

@@ -21,17 +21,9 @@ from tests.support.drive import (
     trigger,
     view,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.executions.model import State, TriggerKind
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.sql.common.ids import CHUNK
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 async def test_references_stay_in_their_namespace_and_only_an_id_finds_a_deleted_job(store):

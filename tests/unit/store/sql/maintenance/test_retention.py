@@ -14,7 +14,6 @@ from tests.support.drive import (
     add,
     change,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.executions.model import Reason, State, TriggerKind
 from tocsin.domain.executions.retention import LATE_END, Retention
 from tocsin.domain.executions.run_context import RunContext
@@ -22,13 +21,6 @@ from tocsin.domain.jobs.model import JobStatus
 
 LATER = NOW + 2 * DAY
 SHORT_SUCCESSES = Retention(executions=30 * DAY, successes=DAY)
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 async def trim(store, default=SHORT_SUCCESSES, *, now=LATER, limit=100):

@@ -2,8 +2,6 @@
 
 from functools import partial
 
-import pytest
-
 from tests.support.alert_desk import AlertDesk
 from tests.support.build import (
     NOW,
@@ -16,18 +14,10 @@ from tests.support.drive import (
     user_names,
 )
 from tests.support.pools import put_pool
-from tests.support.stores import InMemory
 from tocsin.domain.jobs.model import JobStatus
 from tocsin.store.port.documents import DocumentKind
 
 POOL = DocumentKind.POOL
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 async def test_a_document_is_identified_by_kind_namespace_and_name(store):

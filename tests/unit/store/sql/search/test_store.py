@@ -11,17 +11,9 @@ from tests.support.build import (
 from tests.support.drive import (
     add,
 )
-from tests.support.stores import InMemory
 from tocsin.domain.alerts.incident import SubjectKind
 from tocsin.domain.search.terms import parse_terms
 from tocsin.store.port.search import SearchQuery
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 async def search(store, text, kind=SubjectKind.JOB, namespaces=None, **fields):

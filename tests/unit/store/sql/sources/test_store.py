@@ -10,7 +10,6 @@ from tests.support.build import (
     NOW,
 )
 from tests.support.monitors import monitor
-from tests.support.stores import InMemory
 from tocsin.domain.errors import Conflict
 from tocsin.domain.monitors.pauses_and_edits import initial_state
 from tocsin.domain.sources.model import Source
@@ -18,13 +17,6 @@ from tocsin.store.port.monitors import MonitorWithState
 from tocsin.store.port.sources import MonitorBatch
 
 SHOP = Source(namespace="default", name="shop", kind="celery", owner="key", created_at=NOW)
-
-
-@pytest.fixture
-async def store():
-    store = InMemory()
-    yield store
-    await store.close()
 
 
 async def create(store, names, limit=9):
