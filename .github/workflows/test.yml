@@ -21,7 +21,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 180  # for the nightly test-all
     strategy:
       fail-fast: false
       matrix:
