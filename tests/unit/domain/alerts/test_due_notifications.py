@@ -15,7 +15,9 @@ from tocsin.domain.alerts.channel_rate_limit import (
 from tocsin.domain.alerts.due_notifications import (
     MessagePriority,
     OutboxEntry,
+    begin_delivery,
     build_notified_state,
+    confirm_delivery,
     schedule_notification,
 )
 from tocsin.domain.alerts.incident import Closing, Severity
@@ -121,3 +123,79 @@ def test_a_digest_is_a_recovery_only_if_no_incident_was_closed_by_hand(closing, 
     incidents = [incident(closed_at=NOW, closing=why) for why in (Closing.RECOVERED, closing)]
     summary = summarize_incidents("storm", "default", incidents, NOW, listed=1)
     assert (summary.open, summary.closing, summary.more_down) == (False, closing, more_down)
+
+
+@pytest.mark.parametrize(
+    ("message", "restarted"),
+    [
+        ("opened", {"alerted_at"}),
+        ("reminder", {"alerted_at"}),
+        ("escalated", {"alerted_at"}),
+        ("grew", {"alerted_at", "updated_at"}),
+        ("reopened", {"alerted_at", "reopened_at"}),
+        ("changed", {"updated_at"}),
+        ("acknowledged", set()),
+        ("closed", set()),
+    ],
+)
+def test_a_delivery_restarts_only_the_intervals_of_its_type(message, restarted):
+    times = {"alerted_at": 1, "updated_at": 2, "reopened_at": 3}
+    receipt = build_notified_state(OPEN, NotificationType(message), 2)
+    entry = confirm_delivery(schedule(OPEN, **times), receipt, NOW)
+    assert {name: getattr(entry, name) for name in times} == times | dict.fromkeys(restarted, NOW)
+
+
+@pytest.mark.parametrize(
+    ("message", "pending"), [("changed", "reminder"), ("acknowledged", "reminder"), ("grew", None)]
+)
+def test_a_message_that_notifies_nobody_leaves_a_reminder_due(message, pending):
+    state = replace(OPEN, reminded_at=NOW)
+    entry = schedule(state, received=ALERTED)
+    _, receipt = begin_delivery(state, entry, NotificationType(message), None)
+    assert schedule(state, received=receipt).pending == pending
+
+
+@pytest.mark.parametrize(
+    ("first_digest", "message", "digest", "sequence"),
+    [
+        (None, "opened", None, 1),
+        (None, "escalated", None, 2),
+        (None, "opened", "storm", 2),
+        ("storm", "opened", None, 2),
+    ],
+)
+def test_only_a_repeated_single_message_keeps_its_key(first_digest, message, digest, sequence):
+    entry, _ = begin_delivery(OPEN, schedule(OPEN), NotificationType.OPENED, first_digest)
+    entry, receipt = begin_delivery(OPEN, entry, NotificationType(message), digest)
+    assert (receipt.sequence, entry.tries) == (sequence, 2)
+
+
+@pytest.mark.parametrize(
+    ("change", "usual", "silenced"),
+    [
+        ({"acknowledged_at": NOW}, "acknowledged", "acknowledged"),
+        ({"reminded_at": NOW}, "reminder", None),
+        ({"subjects": 2}, "grew", None),
+        ({"revision": 9}, "changed", None),
+        ({"unreached": (("mail", "refused"),)}, "grew", None),
+    ],
+)
+def test_a_silence_lets_only_acknowledgements_through(change, usual, silenced):
+    states = [replace(OPEN, silenced_until=until, **change) for until in (None, NOW + HOUR)]
+    pending = [schedule(state, received=ALERTED, has_message=True).pending for state in states]
+    assert pending == [usual, silenced]
+
+
+@pytest.mark.parametrize(
+    ("closing", "needs_resolve", "pending", "priority"),
+    [
+        (Closing.RECOVERED, False, None, None),
+        (Closing.RECOVERED, True, "changed", MessagePriority.RESOLVE),
+        (Closing.BY_HAND, False, "closed", MessagePriority.RECOVERY),
+        (Closing.PAUSED, True, "closed", MessagePriority.RESOLVE),
+    ],
+)
+def test_turning_recoveries_off_still_resolves_alerts(closing, needs_resolve, pending, priority):
+    state = replace(RECOVERED, closing=closing, notify_recovery=False)
+    entry = schedule(state, received=ALERTED, needs_resolve=needs_resolve)
+    assert (entry.pending, entry.priority) == (pending, priority)

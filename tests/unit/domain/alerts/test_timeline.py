@@ -1,5 +1,7 @@
 """Which events belong to the timeline of an incident, and how they are merged."""
 
+from dataclasses import replace
+
 import pytest
 
 from tests.support import build
@@ -70,3 +72,30 @@ def test_like_events_up_to_a_minute_apart_are_merged_and_name_three_subjects():
         (MINUTE, "a, b, c went down"),
         (5 * MINUTE, "d, e, f and 1 more went down"),
     ]
+
+
+@pytest.mark.parametrize(
+    ("closing", "detail"), [(Closing.BY_HAND, None), (Closing.PAUSED, "paused")]
+)
+def test_an_automatic_closing_gives_its_reason(closing, detail):
+    assert build_timeline(replace(CLOSED, closing=closing), (), (), (), {})[-1].detail == detail
+
+
+def test_an_audited_closing_is_shown_once():
+    actions = [
+        audited("job.pause", NOW),
+        audited("incident.close", CLOSED_AT, after={"note": "known"}),
+    ]
+    events = build_timeline(CLOSED, (), actions, (), {})
+    assert [event.note for event in events if event.kind == "closed"] == ["known"]
+
+
+@pytest.mark.parametrize(
+    ("action", "after"),
+    [("silence.delete", None), ("silence.update", SILENCE | {"enabled": False})],
+)
+def test_the_end_of_an_incidents_silence_is_shown_after_the_closing(action, after):
+    ended = replace(audited(action, NOW + DAY, before=SILENCE, after=after), id="2")
+    actions = [ended, audited("silence.create", NOW, after=SILENCE)]
+    events = build_timeline(CLOSED, [subject(since=NOW)], actions, (), {})
+    assert [event.kind for event in events[2:]] == ["silenced", "closed", "silence_ended"]
