@@ -310,3 +310,26 @@ def test_a_dead_run_does_not_hide_a_running_one():
     watching = Watching().start(OPENS - 2 * DAY, "dead").look(OPENS - HOUR).succeed(OPENS - 9, "a")
     assert row_of(watching).status == "waiting"
     assert row_of(watching.start(OPENS, "b")).status == "running"
+
+
+def test_an_open_board_keeps_its_end_when_the_window_is_extended():
+    longer = replace(BOARD, window=replace(JAKARTA, closes=8 * 60))
+    plan = plan_board_update(longer, sent([row()], OPENS), [row()], CLOSES - MINUTE)
+    assert (plan.send.closes_at, plan.check_at) == (CLOSES, CLOSES)
+
+
+@pytest.mark.parametrize("status", RowStatus)
+def test_a_monitor_that_is_down_prevents_the_all_clear_even_if_it_was_not_due(status):
+    rows = [done("import", OPENS), row("weekly", status, expected=False)]
+    is_down = status in {"failed", "missed", "stale", "overrun"}
+    assert plan_board_update(BOARD, None, rows, OPENS).send.all_clear is not is_down
+
+
+def test_rows_of_one_status_are_sorted_by_title_ignoring_case():
+    rows = [row("1", title="Billing"), row("2", title="archive")]
+    assert plan_board_update(BOARD, None, rows, OPENS).send.rows == (rows[1], rows[0])
+
+
+def test_a_second_success_updates_the_board():
+    state = sent([done("import", OPENS)], OPENS)
+    assert plan_board_update(BOARD, state, [done("import", OPENS + 1)], OPENS + MINUTE).send
