@@ -1,0 +1,80 @@
+"""What a file renames, replaces and deletes."""
+
+import pytest
+
+from tests.api.resources.plans import API, WEBHOOK, YEARLY, errors, job, send
+
+PRUNE = {"owner": "shop", "prune": True}
+
+
+def actions(plan):
+    return {step["name"]: step["action"] for step in plan["steps"]}
+
+
+@pytest.mark.parametrize(("section", "define"), [("jobs", job), ("monitors", dict)])
+async def test_a_renamed_resource_keeps_its_id_and_is_not_pruned(api, section, define):
+    await send(api.client, "apply", **PRUNE, **{section: [define(name="old")]})
+    old = await api.get(f"{API}/{section}/old")
+    file = {section: [define(name="new", renamed_from="old")]}
+    assert actions(await send(api.client, "apply", **PRUNE, **file)) == {"new": "update"}
+    assert (await api.get(f"{API}/{section}/new"))["id"] == old["id"]
+
+
+async def test_a_former_name_serves_one_entry_and_only_while_the_new_name_is_free(api):
+    for name in ("old", "kept", "reused", "present"):
+        await api.create(**job(name))
+    renames = {"first": "old", "second": "old", "kept": None, "third": "kept", "present": "reused"}
+    jobs = [job(name, renamed_from=former) for name, former in renames.items()]
+    plan = await send(api.client, "plan", jobs=jobs)
+    assert list(actions(plan).values()) == ["update", "refuse", "keep", "refuse", "keep"]
+    assert all("another entry also uses" in error for error in errors(plan).values())
+
+
+async def test_a_rename_is_suggested_for_a_new_job_with_the_target_of_a_pruned_one(api):
+    other = {"target": {"log": "other"}}
+    kept = [job("twin"), job("kept", **other)]
+    await send(api.client, "apply", **PRUNE, jobs=[*kept, job("old")])
+    plan = await send(api.client, "plan", **PRUNE, jobs=[*kept, job("added", **other), job("new")])
+    (warning,) = [text for text in plan["warnings"] if "renamed_from" in text]
+    assert warning.startswith("new starts without")
+    assert "renamed_from: old" in warning
+
+
+async def test_nothing_is_pruned_that_a_job_or_monitor_outside_the_file_uses(api):
+    await send(
+        api.client,
+        "apply",
+        **PRUNE,
+        pools=[{"name": "db", "concurrency": 1}],
+        calendars=[{"name": "office"}],
+        channels=[{"name": name, **WEBHOOK} for name in "ab"],
+    )
+    schedule = YEARLY | {"calendar": "office"}
+    await api.create(name="load", schedule=schedule, pool="db")
+    monitor = {"name": "backup", "schedule": schedule, "channels": ["a", "b"]}
+    await api.ask("POST", f"{API}/monitors", status=201, json=monitor)
+    refused = errors(await send(api.client, "plan", **PRUNE))
+    assert {key for key in refused if "job load" in refused[key]} == {"pool/db", "calendar/office"}
+    assert {key for key in refused if "monitor backup" in refused[key]} == {
+        "calendar/office",
+        "channel/a",
+        "channel/b",
+    }
+
+
+async def test_a_pool_is_pruned_in_the_apply_in_which_its_job_leaves_it(api):
+    pools = [{"name": "db", "concurrency": 1}]
+    await send(api.client, "apply", **PRUNE, pools=pools, jobs=[job("load", pool="db")])
+    done = await send(api.client, "apply", **PRUNE, jobs=[job("load")])
+    assert (actions(done), errors(done)) == ({"load": "update", "db": "delete"}, {})
+
+
+async def test_an_imported_monitor_is_replaced_from_another_file_only_by_a_takeover(api):
+    await api.context.services.monitors.put("backup", {"metadata": {"imported_from": "host-a"}})
+    file = {
+        "owner": "shop",
+        "monitors": [{"name": "backup", "metadata": {"imported_from": "host-b"}}],
+    }
+    for take_over, action in ((False, "refuse"), (True, "update")):
+        plan = await send(api.client, "plan", options={"take_over": take_over}, **file)
+        assert actions(plan) == {"backup": action}
