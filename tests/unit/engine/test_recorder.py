@@ -8,8 +8,10 @@ from typing import Any
 import pytest
 
 from tests.support.build import (
+    HOUR,
     NO_LIMITS,
     NOW,
+    SECOND,
     claim_request,
     fail,
     failed_attempt,
@@ -376,5 +378,29 @@ def test_only_the_last_attempt_loses_its_details():
         for _ in range(2):
             await desk.recorder.step()
         assert desk.told[-1].attempts == (failed_attempt(), failed_attempt(2, error="not storable"))
+
+    play(story)
+
+
+def test_results_of_a_namespace_that_is_behind_go_last_even_if_already_queued() -> None:
+    async def story() -> None:
+        desk = Desk()
+        bulk, other = [succeed(claim, NOW) for claim in await desk.claims(2)]
+        desk.recorder.put(replace(bulk, namespace="bulk", exact=True))
+        desk.recorder.put(other)
+        desk.recorder.yielding = lambda: frozenset({"bulk"})
+        await desk.recorder.step()
+        assert desk.forgotten == [other.id, bulk.id]
+
+    play(story)
+
+
+def test_a_retry_from_before_the_clock_was_set_back_waits_only_its_delay() -> None:
+    async def story() -> None:
+        desk = Desk()
+        [claim] = await desk.claims(1)
+        desk.recorder.put(fail(claim, NOW + HOUR, duration_ms=0))
+        await desk.recorder.step()
+        assert desk.told[0].available_at == NOW + SECOND
 
     play(story)

@@ -77,3 +77,26 @@ def test_a_retry_keeps_a_delay_that_its_target_may_have_requested(error, delay):
 def test_a_future_interval_moves_only_if_it_began_when_the_job_was_saved(saved, moves):
     ahead = job(schedule=every(HOUR, anchor=NOW + DAY), **saved)
     assert (plan_rewind(ahead, None, [], now=NOW).job is not None) is moves
+
+
+@pytest.mark.parametrize(
+    ("now", "kept"), [(NOW + MINUTE, (NOW + MINUTE, 2)), (NOW + MINUTE - 1, (None, None))]
+)
+def test_a_skipped_range_keeps_only_the_times_that_have_come(now, kept):
+    skipped = execution(JOB, state=State.SKIPPED, skipped_until=NOW + HOUR, skipped_count=61)
+    [trimmed] = plan_rewind(JOB, None, [skipped], now=now).changed
+    assert (trimmed.skipped_until, trimmed.skipped_count) == kept
+
+
+def test_a_moved_interval_keeps_its_phase_in_a_new_version():
+    saved = NOW + DAY + MINUTE
+    plan = plan_rewind(job(schedule=every(HOUR, anchor=saved), created_at=saved), None, [], now=NOW)
+    assert (plan.timer.fire_at, plan.job.version) == (NOW + MINUTE, 2)
+
+
+def test_future_fires_are_dropped_but_triggers_and_retries_are_brought_forward():
+    fire, trigger = execution(JOB, NOW + DAY), triggered(JOB, NOW + DAY)
+    retry = execution(JOB, NOW + 2 * DAY, attempts=(failed_attempt(duration_ms=0),))
+    plan = plan_rewind(JOB, None, [fire, trigger, retry], now=NOW)
+    assert plan.dropped == (fire.id,)
+    assert [run.available_at for run in plan.changed] == [NOW, NOW + SECOND]

@@ -9,6 +9,7 @@ from tests.support.build import (
     MINUTE,
     NOW,
     SECOND,
+    at,
     attempt,
     changed,
     every,
@@ -18,13 +19,18 @@ from tests.support.build import (
     spec,
 )
 from tocsin.domain.alerts.incident import SubjectKind
+from tocsin.domain.claims.misfire_and_overlap import LiveCounts
 from tocsin.domain.dependencies.model import Parent
-from tocsin.domain.executions.after_attempt import cancellation_reason, was_rescheduled
+from tocsin.domain.executions.after_attempt import (
+    cancellation_reason,
+    rescue_execution,
+    was_rescheduled,
+)
 from tocsin.domain.executions.job_changes import Revision, plan_revision, revise_waiting
 from tocsin.domain.executions.missed_runs import count_missed
 from tocsin.domain.executions.model import ErrorKind, Reason, State, TriggerKind, close_execution
 from tocsin.domain.executions.retry_policy import RetryPolicy
-from tocsin.domain.jobs.model import DeliveryMode, JobStatus
+from tocsin.domain.jobs.model import DeliveryMode, JobStatus, Overlap
 from tocsin.domain.jobs.parameters import Parameter
 
 
@@ -126,3 +132,93 @@ def test_a_cancelled_claim_is_missed_if_it_was_overdue_and_had_not_started(reaso
     assert (
         count_missed(close_execution(run, State.CANCELLED, Reason(reason), NOW + delay)) == missed
     )
+
+
+def apply_new_overlap(overlap, runs, running):
+    """What becomes of waiting runs with the given fields."""
+    old = job(overlap=Overlap.QUEUE if overlap == "allow" else Overlap.ALLOW)
+    new = changed(old, now=NOW, overlap=Overlap(overlap))
+    waiting = [execution(old, NOW + index * MINUTE, **fields) for index, fields in enumerate(runs)]
+    revision = replace(plan_revision(old.spec, new), ahead=LiveCounts(running=running))
+    revised, _ = revise_waiting(revision, new, waiting, NOW)
+    latest = {run.id: run for run in waiting + revised}
+    return [run.reason or ("waits" if run.queued else "runs") for run in latest.values()]
+
+
+@pytest.mark.parametrize(
+    ("overlap", "running", "fates"),
+    [
+        ("skip", 0, "runs overlap overlap"),
+        ("skip", 1, "overlap overlap overlap"),
+        ("queue", 0, "runs waits waits"),
+        ("replace", 0, "replaced replaced runs"),
+        ("replace", 1, "replaced replaced waits"),
+        ("allow", 1, "runs runs runs"),
+    ],
+)
+def test_a_new_overlap_policy_treats_waiting_runs_as_if_they_arrived_now(overlap, running, fates):
+    assert (
+        apply_new_overlap(overlap, [{"queued": overlap == "allow"}] * 3, running) == fates.split()
+    )
+
+
+@pytest.mark.parametrize("overlap", ["skip", "replace"])
+def test_a_new_overlap_policy_drops_no_retry_or_backfill(overlap):
+    runs = [
+        {"trigger": TriggerKind.RETRY},
+        {"trigger": TriggerKind.BACKFILL},
+        {"attempts": (failed_attempt(),)},
+        {},
+    ]
+    assert apply_new_overlap(overlap, runs, 1)[:3] == ["waits"] * 3
+
+
+def test_a_run_that_waits_for_parents_does_not_count_for_a_new_overlap_policy():
+    assert apply_new_overlap("skip", [{"reason": Reason.UPSTREAM}, {}], 0) == ["upstream", "runs"]
+
+
+def test_a_new_queue_keeps_ten_scheduled_runs_and_all_triggers():
+    trigger = {"trigger": TriggerKind.MANUAL}
+    fates = apply_new_overlap("queue", [trigger, *[{}] * 11, trigger], 1)
+    assert fates == [*["waits"] * 11, "queue_full", "waits"]
+
+
+@pytest.mark.parametrize(
+    ("delivery", "errors"), [("at_least_once", []), ("at_most_once", ["lost", "connection"])]
+)
+def test_an_edit_keeps_a_run_that_may_still_make_an_attempt(delivery, errors):
+    old = job(delivery=DeliveryMode(delivery))
+    new = changed(
+        old, now=NOW, delivery=DeliveryMode.AT_MOST_ONCE, retry=RetryPolicy(max_attempts=2)
+    )
+    run = execution(old, attempts=tuple(attempt(error_kind=ErrorKind(error)) for error in errors))
+    assert revise_waiting(plan_revision(old.spec, new), new, [run], NOW)[0] == []
+
+
+@pytest.mark.parametrize(("schedule", "dropped"), [(every(HOUR), False), (at(NOW + HOUR), True)])
+def test_a_new_schedule_ends_a_retry_only_if_it_moves_the_only_run(schedule, dropped):
+    old = job(schedule=at(NOW + MINUTE))
+    retry = execution(old, NOW + MINUTE, attempts=(failed_attempt(),))
+    assert was_rescheduled(retry, changed(old, now=NOW, schedule=schedule)) is dropped
+
+
+@pytest.mark.parametrize(("until", "dropped"), [(NOW + HOUR, False), (NOW + 59 * MINUTE, True)])
+def test_a_skipped_range_stays_if_the_new_schedule_has_a_time_in_it(until, dropped):
+    old = job()
+    skipped = execution(old, NOW + MINUTE, state=State.SKIPPED, skipped_until=until)
+    assert was_rescheduled(skipped, changed(old, now=NOW, schedule=every(HOUR))) is dropped
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [
+        ({"status": JobStatus.PAUSED}, "lost"),
+        ({"schedule": at(NOW + HOUR)}, "lost"),
+        ({"status": JobStatus.DELETED}, "deleted"),
+        ({"status": JobStatus.CANCELLED}, "requested"),
+    ],
+)
+def test_no_pause_or_edit_hides_a_lost_at_most_once_call(change, reason):
+    old = job(delivery=DeliveryMode.AT_MOST_ONCE)
+    new = changed(old, now=NOW, **change)
+    assert rescue_execution(execution(old), new, node="a", now=NOW).reason == reason

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.build import NOW, SECOND, job
+from tests.support.build import MINUTE, NOW, SECOND, failed_attempt, job
 from tests.support.engine_lab import claim
 from tests.support.stores import InMemory
 from tocsin.domain.alerts.rules_and_silences import AlertPolicy, Rule
@@ -32,3 +32,10 @@ async def test_a_call_alerts_once_for_each_limit_even_below_a_minute():
     calls = [(claim(job()), 6 * SECOND)]
     detector = OverrunDetector(store=InMemory(), calls=lambda: calls, policies=lambda: policies)
     assert [await detector.step(NOW + 9 * SECOND) for _ in range(2)] == [2, 0]
+
+
+async def test_a_retry_is_not_a_late_start(store):
+    policies = {"default": AlertPolicy(rules=(Rule(late=SECOND),))}
+    calls = [(claim(job(), attempts=(failed_attempt(),)), 2 * SECOND), (claim(job()), 2 * SECOND)]
+    detector = OverrunDetector(store=store, calls=lambda: calls, policies=lambda: policies)
+    assert await detector.step(NOW + MINUTE) == 1

@@ -6,12 +6,21 @@ from unittest.mock import patch
 
 import pytest
 
+from tests.conformance.rows import history_at
 from tests.support.access import build_audit
-from tests.support.build import DAY, HOUR, NOW
+from tests.support.alert_desk import AlertDesk
+from tests.support.build import DAY, HOUR, NOW, job
 from tests.support.engine_lab import play
 from tests.support.stores import InMemory
 from tocsin.domain.access.audit import SYSTEM
-from tocsin.engine.maintenance.retention import BATCH, PAUSE, AuditRetention, ExecutionRetention
+from tocsin.domain.resources.kinds import DocumentKind
+from tocsin.engine.maintenance.retention import (
+    BATCH,
+    PAUSE,
+    AuditRetention,
+    ExecutionRetention,
+    MonitorRetention,
+)
 from tocsin.services.common.ids import Uuid7
 from tocsin.store.port import AuditQuery
 
@@ -148,3 +157,38 @@ def test_old_audit_entries_are_deleted_by_whole_days_and_the_deletion_is_recorde
         assert {one.namespace for one in told} == {"*"}
 
     play(story)
+
+
+@pytest.mark.parametrize(("trusted", "deleted"), [(True, {"old", "older"}), (False, set())])
+async def test_silences_expire_by_their_end_if_the_clock_is_trusted(store, trusted, deleted):
+    ends = {"endless": None, "recent": NOW - DAY, "old": NOW - DAY - 1, "older": NOW - 2 * DAY}
+    for name, end in ends.items():
+        await AlertDesk(store).quiet(name, starts_at=NOW - 9 * DAY, ends_at=end)
+    await MonitorRetention(store=store, keep=DAY, trusts=lambda _: trusted).step(NOW)
+    left = await store.list_documents(None, DocumentKind.SILENCE)
+    assert ends.keys() - {silence.name for silence in left} == deleted
+
+
+async def test_a_closed_incident_is_kept_for_the_retention_of_monitors(store):
+    desk = await AlertDesk(store).open()
+    await desk.fail("import")
+    await desk.delete("import")
+    await desk.wait(HOUR)
+    retention = MonitorRetention(store=store, keep=9 * DAY, trusts=always)
+    assert [await retention.step(NOW + days * DAY) for days in (9, 10)] == [0, 1]
+
+
+async def test_no_audit_entry_expires_by_an_untrusted_clock(store):
+    new_id = Uuid7(lambda: NOW)
+    await store.add_audit([build_audit("job.create", id=new_id(), at=NOW)])
+    retention = AuditRetention(store=store, keep=DAY, new_id=new_id, trusts=lambda _: False)
+    assert await retention.step(NOW + 9 * DAY) == 0
+
+
+@pytest.mark.parametrize(("elapsed", "left"), [(HOUR - 1, 1), (HOUR, 0), (-HOUR, 0)])
+async def test_the_retention_of_each_job_is_applied_once_an_hour(store, elapsed, left):
+    retention = ExecutionRetention(store=store, keep=30 * DAY, trusts=always)
+    await retention.step(NOW)
+    await history_at(store, job(retention=DAY), NOW - 2 * DAY, NOW)
+    await retention.step(NOW + elapsed)
+    assert sum(run.fire_time < NOW for run in store.executions.values()) == left

@@ -196,3 +196,21 @@ def test_a_time_that_only_the_old_rules_skip_gets_its_own_instant():
         casablanca("30 2 * * *"), night + HOUR, now=night, late=False
     )
     assert timer.fire_at == parse_instant("2027-03-28T01:30:00Z")
+
+
+async def test_new_rules_reach_every_page_of_every_namespace(store, monkeypatch):
+    monkeypatch.setattr("tocsin.engine.maintenance.zone_rules.PAGE", 2)
+    daily = cron("0 9 * * *", "Africa/Casablanca")
+    jobs = [job(name, daily, namespace=space) for name in "abc" for space in ("default", "ops")]
+    await planned(store, AHEAD, at("07:00:00"), *jobs)
+    activate_zone_rules(LEVEL)
+    await keeper_of(store).step(at("07:00:00"))
+    assert {fire_at(store, moved) for moved in jobs} == {at("09:00:00")}
+
+
+@pytest.mark.parametrize(("stored", "own"), [(AHEAD, LEVEL), (LEVEL, AHEAD)])
+async def test_stored_rules_are_loaded_only_if_they_are_newer(store, stored, own):
+    await planned(store, stored, at("07:00:00"))
+    activate_zone_rules(own)
+    await keeper_of(store).load_newer_rules()
+    assert active_rules().version == LEVEL.version

@@ -1,0 +1,62 @@
+"""Telling when results are not being stored."""
+
+import pytest
+
+from tests.support.build import MINUTE, NOW, SECOND, job, node, succeed
+from tests.support.drive import add, claim_one
+from tests.support.engine_lab import Bench, claim
+from tests.support.no_metrics import NoMetrics
+from tocsin.engine.recorder import Recorder
+from tocsin.engine.recorder_health import RecorderHealth
+
+
+@pytest.fixture
+def bench():
+    return Bench()
+
+
+@pytest.fixture
+async def recorder(store, bench):
+    bench.begin()
+    await store.register(node())
+    return Recorder(
+        store=store, lease=bench.lease, clock=bench.clock, bus=bench.bus, meter=NoMetrics()
+    )
+
+
+def finish(recorder, names):
+    for number, name in enumerate(names):
+        recorder.put(succeed(claim(job(name), NOW + number), NOW))
+
+
+@pytest.mark.parametrize(
+    ("jobs", "seconds", "stuck", "stalled"),
+    [
+        ("", 60, False, False),
+        ("a", 9, False, False),
+        ("a", 10, True, False),
+        ("aa", 60, True, False),
+        ("ab", 59, True, False),
+        ("ab", 60, True, True),
+    ],
+)
+async def test_one_result_can_be_stuck_but_a_stall_takes_several_jobs(
+    bench, recorder, jobs, seconds, stuck, stalled
+):
+    health = RecorderHealth(recorder, bench.clock)
+    finish(recorder, jobs)
+    assert not health.stuck
+    bench.clock.pass_by(seconds * SECOND)
+    assert (health.stuck, health.stalled) == (stuck, stalled)
+
+
+async def test_a_recorder_that_makes_progress_is_healthy_though_never_idle(store, bench, recorder):
+    await add(store, job())
+    recorder.put(succeed(await claim_one(store), NOW))
+    health = RecorderHealth(recorder, bench.clock)
+    finish(recorder, "ab")
+    assert not health.stuck
+    await recorder.step()
+    finish(recorder, "cd")
+    bench.clock.pass_by(MINUTE)
+    assert (health.stuck, health.stalled) == (False, False)
