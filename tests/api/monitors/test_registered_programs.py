@@ -31,7 +31,7 @@ async def test_repeating_running_continues_one_run(api, programs):
     for _ in range(2):
         api.clock.now += SECOND
         program = await programs.record_status("billing", {"status": "running"}, sender=SENDER)
-    assert len(program.state.runs) == 1
+    assert [run.started_at for run in program.state.runs] == [NOW + SECOND]
 
 
 @pytest.mark.parametrize(("excess", "ignored"), [(0, ()), (1, ("metadata",))])

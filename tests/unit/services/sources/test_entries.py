@@ -27,7 +27,11 @@ def test_only_the_invalid_fields_are_dropped():
 
 @pytest.mark.parametrize(
     ("fields", "owned"),
-    [({}, True), ({"problem": "solar"}, False), ({"problem": "solar", **HOURLY}, True)],
+    [
+        ({}, True),
+        ({"problem": "solar"}, False),
+        ({"problem": "solar", "schedule": {"cron": "never"}}, True),
+    ],
 )
 def test_the_source_owns_the_schedule_unless_it_could_not_translate_one(fields, owned):
     assert ("schedule" in read(**fields).entry.fields) is owned
