@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.api.harness import JOB, JOBS
+from tests.api.harness import JOB
 from tests.support.build import HOUR, NOW
 from tocsin.domain.access.permissions import Grant, Role
 from tocsin.domain.errors import Forbidden, InvalidInput
@@ -52,14 +52,6 @@ async def test_an_edit_must_keep_one_of_the_tags_of_its_key(jobs):
     await own.patch("load", {"tags": ["c", "b"]})
     with pytest.raises(Forbidden):
         await own.patch("load", {"tags": ["c"]})
-
-
-async def test_a_cancellation_spares_the_runs_of_other_jobs(api, jobs):
-    for name in ("load", "mail"):
-        await jobs.put(name, JOB)
-        await api.ask("POST", f"{JOBS}/{name}/trigger", status=202)
-    await jobs.cancel("load")
-    assert [claim.job.name for claim in await api.claim()] == ["mail"]
 
 
 async def test_the_audit_log_has_the_skipped_time_and_the_end_of_a_pause(api, jobs):

@@ -28,6 +28,7 @@ async def test_the_status_is_always_the_last_one_reported(api, programs):
 
 
 async def test_repeating_running_continues_one_run(api, programs):
+    await api.context.services.monitors.patch("billing", {"stale_after": None})
     for _ in range(2):
         api.clock.now += SECOND
         program = await programs.record_status("billing", {"status": "running"}, sender=SENDER)
