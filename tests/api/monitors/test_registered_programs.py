@@ -32,7 +32,8 @@ async def test_repeating_running_continues_one_run(api, programs):
     for _ in range(2):
         api.clock.now += SECOND
         program = await programs.record_status("billing", {"status": "running"}, sender=SENDER)
-    assert [run.started_at for run in program.state.runs] == [NOW + SECOND]
+    (run,) = program.state.runs
+    assert (run.started_at, run.restarted_at) == (NOW + SECOND, None)
 
 
 @pytest.mark.parametrize(("excess", "ignored"), [(0, ()), (1, ("metadata",))])
