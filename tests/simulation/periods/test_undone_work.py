@@ -52,6 +52,20 @@ async def test_a_day_needs_a_check_after_a_successful_trigger(site):
     assert await site.undone() == []
 
 
+@story
+async def test_the_repaired_window_of_a_trigger_puts_no_later_night_in_doubt(site):
+    await site.add_job("sync", NIGHTLY, **SINCE)
+    site.broken.add("sync")
+    await site.visit(*nights(12))
+    await site.trigger("sync")
+    await fail(site, "sync", 13)
+    triggered = (await site.executions("sync"))[1]
+    await site.act(f"/executions/{triggered['id']}/retry")
+    assert await site.undone() == [("sync", "01-13", "not_done")]
+    await site.repair("sync")
+    assert await site.undone() == []
+
+
 @pytest.mark.slow(except_for=["allow"])
 @pytest.mark.parametrize("overlap", ["allow", "queue"])
 @story

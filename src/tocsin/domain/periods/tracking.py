@@ -138,8 +138,10 @@ def find_latest_period(reader: PeriodReader, job: Job) -> Period | None:
     return next((period for period in periods if period.reason not in never_due), None)
 
 
-def may_be_done_by_extra_run(job: Job, latest: Period) -> bool:
-    """Whether a job's latest period needs a check after an extra run has succeeded."""
+def may_be_done_by_extra_run(job: Job, latest: Period, successes: Sequence[Execution]) -> bool:
+    """Whether a job's latest period needs a check after some of its extra runs have succeeded."""
+    if all(find_window(run) and run.logical_time < latest.key.time for run in successes):
+        return False
     is_blocked = latest.awaits_parents and job.spec.delivery is DeliveryMode.AT_MOST_ONCE
     return latest.status is Status.NOT_DONE or (is_blocked and latest.reason is Cause.BLOCKED)
 

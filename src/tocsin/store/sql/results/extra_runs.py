@@ -1,5 +1,6 @@
 """What the success of an extra run means for its job's latest period."""
 
+from collections import defaultdict
 from collections.abc import Sequence
 
 from tocsin.domain.executions.model import Execution, Reason
@@ -20,9 +21,12 @@ def question_latest_periods(tx: Transaction, successes: Sequence[Execution]) -> 
     conn, ended = tx.conn, []
     now = max(run.finished_at or 0 for run in successes)
     reader = read_periods_in(tx, now)
-    for job in load_jobs(conn, tx.cache, {run.job_id for run in successes}).values():
-        latest = find_latest_period(reader, job)
-        if latest and may_be_done_by_extra_run(job, latest) and load_format(conn) >= FORMAT:
+    by_job = defaultdict(list)
+    for run in successes:
+        by_job[run.job_id].append(run)
+    for job in load_jobs(conn, tx.cache, by_job).values():
+        latest, runs = find_latest_period(reader, job), by_job[job.id]
+        if latest and may_be_done_by_extra_run(job, latest, runs) and load_format(conn) >= FORMAT:
             waiting = lock_waiting_executions(conn, [run.id for run in latest.runs if run.live])
             ended += write_cancellations(conn, waiting, Reason.SUPERSEDED, now)
             save_marks(conn, job.id, [latest.key], Mark(kind=MarkKind.EXTRA_RUN, at=now))
