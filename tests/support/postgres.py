@@ -38,13 +38,8 @@ class PostgresServer:
     ) -> None:
         """With ``standby_of``, a streaming replica of the server on that port."""
         self._bin = _binaries(version or default_version())
-        self._base = Path(tempfile.mkdtemp(prefix="tocsin-pg-"))
-        self._base.chmod(0o711)
-        self._data = self._base / "data"
-        self._data.mkdir()
-        if os.getuid() == 0:
-            os.chown(self._data, _NOBODY, _NOBODY)
-            os.chown(self._base, _NOBODY, _NOBODY)
+        self._data = _new_data_folder()
+        self._base = self._data.parent
         self._settings = {
             "fsync": "on" if durable else "off",
             "full_page_writes": "on" if durable else "off",
@@ -56,14 +51,10 @@ class PostgresServer:
         self.port = free_port()
         self._process: subprocess.Popen[bytes] | None = None
         if standby_of is None:
-            self._run(
-                "initdb", "-D", str(self._data), "-U", "postgres", "-A", "trust", "-E", "UTF8",
-                "--locale=C.UTF-8", "-N",
-            )  # fmt: skip
+            _run("cp", "-Rp", f"{_empty_cluster(self._bin)}/.", self._data)
         else:
-            self._data.chmod(0o700)
-            self._run(
-                "pg_basebackup", "-D", str(self._data), "-d", self.url(port=standby_of),
+            _run(
+                self._bin / "pg_basebackup", "-D", self._data, "-d", self.url(port=standby_of),
                 "--write-recovery-conf", "--checkpoint=fast", "--no-sync",
             )  # fmt: skip
         atexit.register(self.remove)
@@ -174,13 +165,30 @@ class PostgresServer:
             cursor = conn.execute(statement.encode())
             return cursor.fetchall() if cursor.description else []
 
-    def _run(self, program: str, *arguments: str) -> None:
-        subprocess.run(
-            [str(self._bin / program), *arguments],
-            check=True,
-            capture_output=True,
-            **_as_nobody(),  # type: ignore[call-overload]
-        )
+
+def _run(*command: str | Path) -> None:
+    subprocess.run(command, check=True, capture_output=True, **_as_nobody())
+
+
+def _new_data_folder() -> Path:
+    """Return an empty folder of the server's user, inside a temporary one for its other files."""
+    base = Path(tempfile.mkdtemp(prefix="tocsin-pg-"))
+    base.chmod(0o711)
+    (base / "data").mkdir(0o700)
+    if os.getuid() == 0:
+        for folder in (base, base / "data"):
+            os.chown(folder, _NOBODY, _NOBODY)
+    return base / "data"
+
+
+@cache
+def _empty_cluster(binaries: Path) -> Path:
+    """The files of a new server. Copying them is much cheaper than `initdb`."""
+    data = _new_data_folder()
+    atexit.register(shutil.rmtree, data.parent, ignore_errors=True)
+    options = ("-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C.UTF-8", "-N")
+    _run(binaries / "initdb", "-D", data, *options)
+    return data
 
 
 @cache
