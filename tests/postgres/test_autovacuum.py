@@ -100,7 +100,7 @@ def test_vacuum_against_wraparound_is_reported_as_autovacuum(old_url):
     start_autovacuum(old_url, "executions_default")
     sql(old_url, use_ids)
     sql(old_url, "BEGIN; LOCK TABLE executions_default; COMMIT")
-    forced = "SELECT 1 FROM pg_stat_activity WHERE query ~ '^autovacuum.*wraparound'"
+    forced = "SELECT 1 FROM pg_stat_activity WHERE query ~ '^autovacuum.*_default .*wraparound'"
     wait_until(lambda: sql(old_url.replace("tocsin@", "postgres@"), forced), "a forced vacuum")
     with pytest.raises(pytest.fail.Exception, match=r"^autovacuum .* on executions; .*wraparound"):
         databases.migrate(old_url, refuse_blocker)

@@ -61,6 +61,8 @@ class Suite:
         results.write_text("")
         command = [sys.executable, "-m", "pytest", *self._arguments, *options]
         command += ["--quiet", "-rN", f"--results={results}"]
+        if "--exhaustive" in command:
+            command.append("--override-ini=faulthandler_timeout=3600")
         if "TOCSIN_TEST_SCALE" not in os.environ:  # A longer search may take any time.
             command.append("--override-ini=faulthandler_exit_on_timeout=true")
         done = run_measured(command)
