@@ -10,7 +10,7 @@ import structlog
 from hypothesis import HealthCheck, settings
 
 from tests.support.compiled_statements import share_compiled_statements
-from tests.support.forks import fork_server
+from tests.support.forks import fork_server, launch_prototype
 from tests.support.process import Tocsin
 from tests.support.scale import is_in_sample
 from tocsin.services.workers.process import WorkerProcess
@@ -49,6 +49,11 @@ share_compiled_statements()
 ON_EACH_STORE = ("tests/conformance/", "tests/api/", "tests/reliability/")
 
 pytest_plugins = ["tests.suite.plugin"]
+
+
+def pytest_sessionstart(session: pytest.Session) -> None:
+    if session.config.getoption("parallel"):
+        launch_prototype()  # It warms up during the collection, which uses only one core.
 
 
 @pytest.hookimpl(wrapper=True)

@@ -10,6 +10,13 @@ from pathlib import Path
 SCAN_INTERVAL = 0.5
 """Seconds between two scans of /proc. A scan costs more than the smallest tests."""
 
+_adopted: list[str] = []
+
+
+def adopt(pid: int) -> None:
+    """Count a process that works for this one as its child."""
+    _adopted.append(str(pid))
+
 
 class CpuMeter:
     """Divides the CPU time of this process and its descendants into laps.
@@ -53,7 +60,7 @@ def run_measured(command: list[str], *, capture: bool = False, **env: str) -> Fi
 
 def _descendant_seconds() -> float:
     times = os.times()
-    running = sum(map(_tree_ticks, _children("self"))) / os.sysconf("SC_CLK_TCK")
+    running = sum(map(_tree_ticks, _children("self") + _adopted)) / os.sysconf("SC_CLK_TCK")
     return times.children_user + times.children_system + running
 
 

@@ -9,6 +9,7 @@ and so are not its children. At its exit, a fork does not free the modules.
 import atexit
 import gc
 import importlib
+import multiprocessing
 import os
 import random
 import runpy
@@ -19,13 +20,14 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from functools import cache, partial
 from multiprocessing.connection import Connection, Pipe, wait
 from multiprocessing.reduction import recv_handle, send_handle
 from pathlib import Path
 from typing import Any
 
+from tests.suite import cpu
 from tests.support import preludes, warm_up
 
 PLAIN_OUTPUT = {"NO_COLOR": "1", "COLUMNS": "400", "PYTHONUNBUFFERED": "1"}
@@ -35,6 +37,7 @@ COLD_WORKERS = {"FORK_HAS_COLD_WORKERS": "1"}
 """With this variable, a forked node starts its workers as any other node does."""
 
 _forkable_paths: set[str] = set()
+_prototypes: dict[str | None, "ForkServer"] = {}
 
 
 def forkable_path(python_path: str) -> dict[str, str]:
@@ -57,10 +60,20 @@ def allows_fork(env: Mapping[str, str]) -> bool:
 def fork_server(env: Mapping[str, str] | None = None) -> "ForkServer":
     """Return the server for processes with these variables, and launch it if necessary."""
     path = (env or {}).get("PYTHONPATH")
-    return _launch(path if path in _forkable_paths else None)
+    return _own_server(path if path in _forkable_paths else None)
+
+
+def launch_prototype() -> None:
+    """Launch a server that the forks of this process copy, instead of each warming up its own."""
+    _prototypes[None] = _launch(None)
 
 
 @cache
+def _own_server(python_path: str | None) -> "ForkServer":
+    prototype = _prototypes.get(python_path)
+    return prototype.copy() if prototype else _launch(python_path)
+
+
 def _launch(python_path: str | None) -> "ForkServer":
     env = {k: v for k, v in os.environ.items() if not k.startswith(("TOCSIN_", "OTEL_"))}
     ours, theirs = Pipe()
@@ -76,15 +89,24 @@ def _launch(python_path: str | None) -> "ForkServer":
         )
     atexit.register(process.wait)
     atexit.register(ours.close)
-    return ForkServer(ours)
+    return ForkServer(ours, multiprocessing.get_context("fork").Lock())
 
 
 class ForkServer:
     """The parent of the forks. It kills them and ends when this process ends."""
 
-    def __init__(self, pipe: Connection) -> None:
-        self._lock = threading.Lock()
+    def __init__(self, pipe: Connection, lock: AbstractContextManager | None = None) -> None:
+        self._lock = lock or threading.Lock()
         self._pipe = pipe
+
+    def copy(self) -> "ForkServer":
+        """Fork the server. The copy has this process's priority, and counts for its CPU time."""
+        ours, theirs = Pipe()
+        pid = self._hand_over(theirs, "copy")
+        os.setpriority(os.PRIO_PROCESS, pid, os.nice(0))
+        cpu.adopt(pid)
+        atexit.register(ours.close)
+        return ForkServer(ours)
 
     def start(
         self,
@@ -106,10 +128,13 @@ class ForkServer:
 
     def start_worker(self, end: socket.socket) -> "Fork":
         """Start a worker for the node at the other end of a socket."""
+        return Fork(self, self._hand_over(end, "worker", dict(os.environ)))
+
+    def _hand_over(self, end: socket.socket | Connection, *request: Any) -> int:
         with self._lock, end:
-            self._pipe.send(("worker", dict(os.environ)))
+            self._pipe.send(request)
             send_handle(self._pipe, end.fileno(), 0)
-            return Fork(self, self._pipe.recv())
+            return self._pipe.recv()
 
     def ask(self, *request: Any) -> Any:
         with self._lock:
@@ -162,12 +187,16 @@ def _serve(owner: Connection) -> Callable[[], None]:
             case "worker", env:
                 theirs = Connection(recv_handle(pipe))
                 program = partial(_run_worker, theirs, env)
+            case ["copy"]:
+                theirs = Connection(recv_handle(pipe))
+                program = partial(_run_server, theirs)
         if not (pid := os.fork()):
             for other in pipes:
                 other.close()
             return program
         theirs.close()
-        codes[pid] = None
+        if program.func is not _run_server:  # A copy must live to kill its own forks.
+            codes[pid] = None
         pipe.send(pid)
         return None
 
@@ -183,6 +212,11 @@ def _serve(owner: Connection) -> Callable[[], None]:
         if code is None:
             os.kill(pid, signal.SIGKILL)
     os._exit(0)
+
+
+def _run_server(owner: Connection) -> None:
+    program = _serve(owner)
+    program()
 
 
 def _run_command(
@@ -253,8 +287,7 @@ def _main() -> None:
         os.register_at_fork(after_in_child=generator.seed)
     gc.freeze()
     gc.enable()
-    program = _serve(Connection(int(sys.argv[1])))
-    program()
+    _run_server(Connection(int(sys.argv[1])))
 
 
 if __name__ == "__main__":

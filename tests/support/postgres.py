@@ -37,7 +37,8 @@ class PostgresServer:
         standby_of: int | None = None,
     ) -> None:
         """With ``standby_of``, a streaming replica of the server on that port."""
-        self._bin = _binaries(version or default_version())
+        self._version = version or default_version()
+        self._bin = _binaries(self._version)
         self._data = _new_data_folder()
         self._base = self._data.parent
         self._settings = {
@@ -148,6 +149,8 @@ class PostgresServer:
         """A new database, by its URL. With ``disk``, its tables are in that empty folder."""
         name = f"t{os.getpid()}_{next(_numbers)}"
         statement = f'CREATE DATABASE "{name}" TEMPLATE "{template}"'
+        if self._version >= 15 and self._settings["fsync"] == "off":
+            statement += " STRATEGY FILE_COPY"  # It takes half the CPU time.
         if disk:
             os.chown(disk, self._data.stat().st_uid, -1)
             self.execute(f"CREATE TABLESPACE {name} LOCATION '{disk}'")

@@ -66,7 +66,7 @@ def rabbitmq_server(home):
         "ERL_EPMD_PORT": str(free_port()),
         "ERL_FLAGS": "+S 1 -start_epmd false -kernel inet_dist_use_interface {127,0,0,1}",
         "RABBITMQ_ALLOW_INPUT": "1",  # Makes the script exec the server.
-        "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "-noinput",
+        "RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS": "-noinput +sbwt none +sbwtdcpu none +sbwtdio none",
         "RABBITMQ_NODENAME": "rabbit@localhost",
         "RABBITMQ_DIST_PORT": str(free_port()),
         "RABBITMQ_CONFIG_FILE": f"{home}/rabbitmq.conf",
