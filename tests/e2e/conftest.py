@@ -186,13 +186,17 @@ class Visit:
         expect(self.page.locator("body:has(h1):not(:has([aria-busy=true]))")).to_have_count(1)
 
     def violations(self, rules: Sequence[str] = WCAG) -> list[dict[str, Any]]:
-        """What axe finds on the page as it is, by WCAG 2.2 AA and its best practices."""
+        """What axe finds on the page as it is, by WCAG 2.2 AA and its best practices.
+
+        While a dialog is open, only that is checked: nobody can use the page behind it.
+        """
         if not self.page.evaluate("'axe' in window"):
             # Past the policy of the page, as the debugger may.
             self.page.evaluate(AXE.read_text("utf-8"))
         found = self.page.evaluate(
             """async (runOnly) => {
-              const {violations} = await axe.run(document, {runOnly, resultTypes: ['violations'],
+              const scope = [...document.querySelectorAll('[aria-modal=true]')].pop() ?? document;
+              const {violations} = await axe.run(scope, {runOnly, resultTypes: ['violations'],
                 selectors: false, preload: {assets: ['media']}});
               return violations.map(one => ({id: one.id, impact: one.impact,
                 nodes: one.nodes.slice(0, 4).map(node => node.html.slice(0, 200)

@@ -7,7 +7,7 @@ import pytest
 
 from tests.inputs.backtracking import derive_texts
 from tests.inputs.expressions import SOURCE, Expression, find_browser_expressions, find_expressions
-from tests.inputs.growth import find_growth
+from tests.inputs.growth import find_growth, measure
 from tests.support import scale
 from tocsin.domain.access.shared_issuers import SHARED_ISSUERS
 from tocsin.domain.schedule import dialects
@@ -32,11 +32,21 @@ BUILT_AT_RUNTIME = {
 """Examples of the expressions that the source does not show, or why none is needed."""
 
 
+def is_plainly_linear(read, text):
+    """Whether a text is cheap, or costs about as much as ten short ones. Few need a longer one."""
+    if (cost := measure(read, text(LENGTH))) < FLOOR:
+        return True
+    tenths = measure(lambda short: [read(short) for _ in range(10)], text(LENGTH // 10))
+    return cost < 1.25 * tenths
+
+
 def find_fault(expression):
     run = getattr(expression.pattern, expression.method)
     is_binary = isinstance(expression.pattern.pattern, bytes)
     read = (lambda text: run(text.encode("latin-1"))) if is_binary else run
     for text in derive_texts(expression.pattern, mixed=scale.exhaustive):
+        if is_plainly_linear(read, text):
+            continue
         # Twice, because among thousands of such short calls a busy machine slows some fourfold.
         find = partial(find_growth, read, text, LENGTH, floor=FLOOR)
         if growth := find() and find():

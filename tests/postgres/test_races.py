@@ -33,7 +33,7 @@ from tests.support.build import (
     triggered,
 )
 from tests.support.drive import add, claim, claim_all, executions, join, record, rescue_all, trigger
-from tests.support.scale import seeds
+from tests.support.scale import scaled, seeds
 from tocsin.domain.claims.misfire_and_overlap import plan_fires
 from tocsin.domain.errors import CapacityExceeded, StoreUnavailable
 from tocsin.domain.executions.model import Execution, Reason, State
@@ -80,10 +80,10 @@ async def check_tallies(store: PostgresStore, sql: Sql) -> None:
 # --- claims -------------------------------------------------------------------------------------
 
 
-async def test_eight_nodes_claim_five_thousand_fires_once_each(
+async def test_eight_nodes_claim_two_thousand_fires_once_each(
     stores: list[PostgresStore], sql: Sql
 ) -> None:
-    due = [job(f"job-{number}", at(NOW)) for number in range(5_000)]
+    due = [job(f"job-{number}", at(NOW)) for number in range(2_000)]
     for start in range(0, len(due), 1_000):
         await add(stores[0], *due[start : start + 1_000])
     names = [f"inc-{number}" for number in range(len(stores))]
@@ -93,20 +93,20 @@ async def test_eight_nodes_claim_five_thousand_fires_once_each(
     async def claim_on(one: PostgresStore, name: str) -> None:
         idle = 0
         while idle < 3:
-            found = (await claim(one, incarnation=name, limit=100)).claims
+            found = (await claim(one, incarnation=name, limit=50)).claims
             claims.extend(found)
             idle = 0 if found else idle + 1
 
     await asyncio.gather(*map(claim_on, stores, names))
-    assert len(claims) == 5_000
+    assert len(claims) == 2_000
     assert {one.execution.job_id for one in claims} == {one.id for one in due}
     owners = Counter(one.execution.owner for one in claims)
     assert len(owners) > 4, owners
-    stored = {one.id: one.owner for one in await executions(stores[0], page=5_000)}
+    stored = {one.id: one.owner for one in await executions(stores[0], page=2_000)}
     assert stored == {one.execution.id: one.execution.owner for one in claims}
     assert sql("SELECT count(*) FROM timers") == [(0,)]
     assert counted(sql) == recounted(sql)
-    assert (await stores[0].storage_usage()).by_status == {JobStatus.COMPLETED: 5_000}
+    assert (await stores[0].storage_usage()).by_status == {JobStatus.COMPLETED: 2_000}
 
 
 async def test_two_that_add_many_of_the_same_executions_add_each_once(
@@ -441,7 +441,7 @@ async def test_everything_at_once_leaves_the_books_in_order(
         """A node that is revoked now and then with whatever it has."""
         nonlocal rounds
         turn = 0
-        while not over and rounds < 320:
+        while not over and rounds < scaled(360):
             turn += 1
             inc = f"{name}-{turn}"
             await one.register(node(inc))

@@ -9,6 +9,7 @@ import numpy as np
 import pytest
 
 from tests.support import build
+from tests.support.scale import scaled
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.calendars.edits import edit_job
 from tocsin.domain.claims.misfire_and_overlap import ClaimWindow, LiveCounts, plan_fires
@@ -101,7 +102,7 @@ def edit_at_random(payroll, rng, payday, choices):
 def test_each_payday_runs_once_over_random_edits(skips):
     """The oracle remembers which paydays were due, which the product has to derive."""
     choices = [None, "next", "previous", *["skip"] * skips]
-    for seed in range(40):
+    for seed in range(scaled(40)):
         rng, payroll = random.Random(seed), Payroll(ms(date(2027, 2, 1), 0))
         for payday in PAYDAYS:
             due_at, may_be_skipped = None, False

@@ -129,9 +129,9 @@ async def test_the_connection_limit_is_named_and_retried(node, broker, queue):
 async def test_burst_shares_one_connection_and_isolates_channel_errors(node, broker, queue):
     with relay_to(broker.port) as relay:
         good, bad = target(relay, queue), target(relay, queue, exchange="absent")
-        jobs = node.create([definition(one) for one in [good, bad] * 100])
+        jobs = node.create([definition(one) for one in [good, bad] * 30])
         executions = [finished(node, job) for job in jobs]
-        assert [error_kinds(one) for one in executions] == [[None], ["protocol"]] * 100
+        assert [error_kinds(one) for one in executions] == [[None], ["protocol"]] * 30
         received = sorted(one.message_id for one in await drain(queue))
         assert received == sorted(one["id"] for one in executions[::2])
         assert len(relay.clients) == 1

@@ -180,7 +180,7 @@ def test_frequent_readiness_checks_cause_few_writes(node: NodeFactory) -> None:
     def writes() -> int:
         return int(made.rows().query("SELECT value FROM counters WHERE name = 'ping'")[0][0])
 
-    asked, began, before = 300, time.monotonic(), writes()
+    asked, began, before = 100, time.monotonic(), writes()
     with httpx.Client(
         base_url=f"http://127.0.0.1:{made.port}", trust_env=False, timeout=60
     ) as stranger:

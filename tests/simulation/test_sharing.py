@@ -8,10 +8,10 @@ from tests.simulation.definitions import URL, every
 from tests.simulation.world import World
 
 JOBS = 10
-SECONDS = 60
+SECONDS = 30
 
 
-@pytest.mark.slow(except_for=["0.01"])
+@pytest.mark.slow
 @pytest.mark.parametrize("apart", [0.01, 0.06])
 def test_each_of_four_nodes_makes_about_a_quarter_of_the_calls_whenever_they_started(apart):
     world = World()

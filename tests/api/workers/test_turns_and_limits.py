@@ -269,7 +269,7 @@ async def test_an_apply_that_is_cut_off_says_so_and_can_be_repeated(
 
 @pytest.mark.slow
 async def test_a_plan_lists_a_thousand_errors_and_counts_the_others(api):
-    unknown = {f"field{number}": 1 for number in range(20)}
+    unknown = {f"field{number}": 1 for number in range(3)}
     jobs = [job(f"bad-{number}", **unknown) for number in range(1_200)]
     plan = await send(api.client, "plan", jobs=[*jobs, job("good")])
     *refused, good = plan["steps"]

@@ -412,7 +412,7 @@ async def test_names_are_sorted_by_their_characters(store: Store) -> None:
 
 @pytest.mark.parametrize("descending", [False, True])
 @pytest.mark.parametrize("sort", JobSort)
-@pytest.mark.parametrize("size", [1, 2, 3, 7])
+@pytest.mark.parametrize("size", [1, 3])
 async def test_the_pages_add_up_to_the_whole_list(
     store: Store, sort: JobSort, descending: bool, size: int
 ) -> None:

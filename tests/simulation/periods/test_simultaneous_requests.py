@@ -14,7 +14,7 @@ from tests.api.harness import make_api
 from tests.simulation.alerts.clock import EPOCH
 from tests.simulation.periods import sequences
 from tests.simulation.periods.world import STEP
-from tests.support.scale import sampled
+from tests.support.scale import sampled, scaled
 from tocsin.store.postgres import PostgresStore
 
 pytestmark = pytest.mark.needs("postgres")
@@ -92,7 +92,7 @@ def race(shape, opening, crowds):
 @pytest.mark.slow
 @pytest.mark.parametrize("opening", sampled(FAILURES, FAILURES[1]))
 def test_all_remedies_at_once_keep_the_promises(opening):
-    race("chain", opening, [REMEDIES] * 3)
+    race("chain", opening, [REMEDIES] * scaled(3))
 
 
 @pytest.mark.exhaustive
