@@ -17,9 +17,17 @@ def first_result(page):
     return page.get_by_role("search").get_by_role("link").first
 
 
-def test_search_finds_topics_names_and_misspelt_words(visit):
+def test_search_recovers_finds_misspelt_words_and_works_by_keyboard(visit):
+    """In one visit, since building the index takes most of the time."""
     page = visit(key=None).open("/manual/docs/usage/install.md")
     field = page.get_by_role("searchbox")
+    page.route("**/search.json", lambda route: route.abort())
+    page.keyboard.press("/")
+    page.keyboard.type("pool")
+    expect(field).to_have_value("pool")
+    expect(page.get_by_role("status")).to_contain_text("did not respond")
+    page.unroute("**/search.json")
+
     for query, target in {
         "backfill": "usage/backfill.md",
         "how do I replace cron": "commands/replace-cron.md",
@@ -32,28 +40,14 @@ def test_search_finds_topics_names_and_misspelt_words(visit):
     field.fill("<zzqq zzqq=zzqq> (")
     expect(page.get_by_role("status")).to_contain_text("Nothing matches “<zzqq zzqq=zzqq> (”")
 
-
-def test_search_works_with_the_keyboard_alone(visit):
-    page = visit(key=None).open("/manual/")
-    page.keyboard.press("/")
-    page.keyboard.type("master key")
+    field.fill("master key")
     expect(first_result(page)).to_contain_text("Master key")
     page.keyboard.press("ArrowDown")
     page.keyboard.press("Escape")
     expect(first_result(page)).to_be_hidden()
-    page.get_by_role("searchbox").fill("master key")
+    field.fill("master key")
     page.keyboard.press("Enter")
     expect(page.get_by_role("heading", name="Master key")).to_be_in_viewport()
-
-
-def test_search_recovers_from_a_failed_request(visit):
-    page = visit(key=None).open("/manual/")
-    page.route("**/search.json", lambda route: route.abort())
-    page.get_by_role("searchbox").fill("pool")
-    expect(page.get_by_role("status")).to_contain_text("did not respond")
-    page.unroute("**/search.json")
-    page.get_by_role("searchbox").fill("pools")
-    expect(first_result(page)).to_contain_text("with pools")
 
 
 @pytest.mark.parametrize(("device", "scheme"), [({}, "light"), (PHONE, "dark")])

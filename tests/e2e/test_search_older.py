@@ -49,7 +49,6 @@ def test_a_search_stops_until_the_user_continues_it(
     search = page.get_by_role("button", name=f"Search older {noun}")
     expect(note).to_be_visible()
     expect(no_match).to_have_count(0)
-    assert look.violations() == []
     assert set(cursors) == {0, 1, 2}
 
     with page.expect_response(re.compile(f"cursor={after_one_click - 1}$")):

@@ -89,8 +89,9 @@ def _is_ours(name: str | None, kind: str, parents: object) -> bool:
 
 
 @pytest.mark.slow
-async def test_what_an_older_program_stored_is_kept(server: PostgresServer) -> None:
+async def test_what_an_older_program_stored_is_kept() -> None:
     """Of before 0005: days with claims in them by another index, completed jobs in their rows."""
+    server = shared_server()
     url, fresh = server.create(), server.create()
     migrate(fresh)
     running, once, done = job("running"), job("once", schedule=at(NOW)), job("done")

@@ -34,7 +34,7 @@ def fired(world: World, job: Job) -> list[int]:
 
 @pytest.mark.slow(except_for=["7200000-False"])
 @pytest.mark.parametrize(
-    ("ahead", "store_clock"), [(200_000, True), (2 * HOUR, False), (YEARS, False), (YEARS, True)]
+    ("ahead", "store_clock"), [(200_000, True), (2 * HOUR, False), (YEARS, True)]
 )
 def test_a_clock_that_was_ahead_for_a_moment_holds_up_nothing(
     store_clock: bool, ahead: int

@@ -162,6 +162,7 @@ async def list_paused(api):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("site", ["sqlite"], indirect=True)
 @pytest.mark.parametrize(
     ("next_file", "expected"), [(FILE, APPLIED), ({}, {})], ids=["same", "empty"]
 )

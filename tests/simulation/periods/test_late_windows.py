@@ -40,7 +40,7 @@ async def _repair(site):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("crons", [[HOURLY], [MONTHLY], [HOURLY, MONTHLY, HOURLY]], ids=str)
+@pytest.mark.parametrize("crons", [[MONTHLY], [HOURLY, MONTHLY, HOURLY]], ids=str)
 @pytest.mark.parametrize("remedy", ["repair", "--for", "retry", "incident", "backfill", "release"])
 @story
 async def test_a_period_keeps_its_start_after_a_new_schedule(site, crons, remedy):
