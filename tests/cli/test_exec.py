@@ -239,6 +239,7 @@ def test_a_folder_that_cannot_be_written_costs_the_report_alone(
     assert done.stderr.count(b"\n") == 1
 
 
+@pytest.mark.slow
 def test_the_spool_is_bounded_in_number_and_age(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -112,6 +112,7 @@ def request(position, text):
     return f"https://{host}.example/{path}?q={query}", header, body
 
 
+@pytest.mark.slow(except_for=["terraform-variable-host", "wget-body"])
 @pytest.mark.parametrize("position", POSITIONS)
 @pytest.mark.parametrize("kind", EXPANDED | TEMPLATED)
 def test_a_reference_is_flagged_until_set_supplies_it(convert, kind, position):

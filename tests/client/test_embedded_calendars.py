@@ -14,6 +14,7 @@ async def office(database):
         await node.client.calendars.put("office")
 
 
+@pytest.mark.slow
 async def test_a_restart_keeps_what_an_edit_of_the_calendar_did(database, office):
     repeat = {"days": 1, "from": date(2100, 1, 4)}
     scheduled("pay", cron="0 7 * * *", calendar="office", repeat=repeat)(lambda: None)

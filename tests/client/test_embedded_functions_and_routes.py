@@ -126,6 +126,7 @@ server.run([listener])
 """
 
 
+@pytest.mark.slow
 def test_a_node_in_a_lifespan_calls_the_application_without_taking_it_over(database: str) -> None:
     warnings = ["-Werror", "-Wignore:The opentelemetry._logs module"]  # FastAPI imports it.
     command = [sys.executable, *warnings, "-c", PROGRAM, database]

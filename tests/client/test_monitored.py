@@ -62,6 +62,7 @@ def test_an_exit_counts_by_its_status(admin: Client, status: int, health: str) -
     assert admin.monitors.get(f"exit-{status}").health == health
 
 
+@pytest.mark.slow
 def test_a_forked_worker_that_ends_at_once_has_reported(node: Tocsin) -> None:
     program = """
 import os, tocsin.client.reporting
@@ -138,6 +139,7 @@ def test_a_schedule_that_the_server_ignores_is_logged_once(node, caplog):
     ]
 
 
+@pytest.mark.slow
 def test_a_script_without_logging_prints_an_ignored_schedule_on_its_first_run_only(node, tmp_path):
     node.post("/monitors", {"name": "script", "schedule": {"cron": "0 3 * * *"}})
     program = """

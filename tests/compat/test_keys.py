@@ -43,6 +43,7 @@ async def test_only_those_are_there_that_are_switched_on() -> None:
         assert (await client.ask("GET", "/jobs?status=failed"))["total"] == 0
 
 
+@pytest.mark.slow
 async def test_they_are_described_in_documents_of_their_own(gate: Guarded) -> None:
     transport: Any = gate.api.client._transport
     assert not [path for path in openapi_document(transport.app)["paths"] if "compat" in path]

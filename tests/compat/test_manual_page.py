@@ -3,6 +3,7 @@
 import re
 from contextlib import closing
 
+import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from tests.manual.pages import section
@@ -22,6 +23,7 @@ def test_the_settings_exist_and_accept_the_values_that_are_shown():
         Settings.model_validate({name.lower(): value} if value else {})
 
 
+@pytest.mark.slow
 def test_the_metrics_exist_and_count_failures_queue_size_rejections_and_database_time(tmp_path):
     env = {"TOCSIN_COMPAT": "scheduled-db", "TOCSIN_COMPAT_KEY": KEY, "TOCSIN_MAX_JOBS": "1"}
     with (

@@ -57,6 +57,7 @@ def with_table(name):
     return url
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("make", "words"),
     [
@@ -85,6 +86,7 @@ def test_an_unsuitable_database_is_no_target_of_a_copy(url, capsys):
     assert "LATIN1" in capsys.readouterr().err
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("in_own_schema", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
 def test_another_applications_revision_is_neither_read_nor_changed(in_own_schema):
     url = shared_server().create()
@@ -125,6 +127,7 @@ async def record_failures(store, errors):
     return [(await store.get_execution(one)).attempts[-1].error for one in stored]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     "encoding",
     [
@@ -155,6 +158,7 @@ async def test_an_installation_with_another_encoding_warns_and_stores_all_result
         await store.close()
 
 
+@pytest.mark.slow
 async def test_a_role_that_owns_nothing_warns_starts_and_deletes_history(url, store):
     day = NOW - NOW % DAY
     sql(url, daily_partition(day))
@@ -173,6 +177,7 @@ async def test_a_role_that_owns_nothing_warns_starts_and_deletes_history(url, st
         await other.close()
 
 
+@pytest.mark.slow
 def test_a_role_that_owns_nothing_is_told_who_can_migrate(tmp_path):
     url = as_new_role(restored("postgres", LAST_WITH_ALEMBIC_TABLE, tmp_path), GRANTS)
     with pytest.raises(SchemaMismatch, match=r"a migration is due, but .* connect as postgres"):

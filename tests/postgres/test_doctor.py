@@ -96,6 +96,7 @@ def test_session_of_another_role_is_reported_if_it_holds_back_vacuum(
         assert (f"pg_terminate_backend({other.info.backend_pid})" in str(findings)) is is_reported
 
 
+@pytest.mark.slow
 def test_prepared_transaction_is_reported_with_a_remedy_that_works(url, monkeypatch):
     monkeypatch.setattr(snapshots, "OLD_SECONDS", 0)
     sql(url, "BEGIN; PREPARE TRANSACTION 'order-7'")

@@ -383,6 +383,7 @@ async def test_what_the_caller_gives_up_is_finished_or_undone(
 # --- poolers ------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 async def test_a_store_works_without_prepared_statements(url: str) -> None:
     """As behind a pooler that hands out another session for each transaction."""
     store = PostgresStore(url, prepare=False)

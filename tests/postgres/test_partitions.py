@@ -89,6 +89,7 @@ async def test_days_of_any_size_are_merged_while_nodes_work(stores, sql, monkeyp
     )
 
 
+@pytest.mark.slow
 async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(store, sql, url, large_day):
     of, rows = large_day
     failed = ended(of, OLD + 30)
@@ -121,6 +122,7 @@ async def test_what_decides_about_runs_stays_in_sight_while_a_day_moves(store, s
     assert await store.successes_complete_since(of.id) == 0
 
 
+@pytest.mark.slow
 async def test_a_backup_keeps_no_day_out_of_sight(store, sql, url, large_day):
     of, rows = large_day
     assert await store.reorganize()
@@ -146,6 +148,7 @@ async def test_reports_count_the_history_before_a_day_moves(store, sql, monkeypa
     assert sql(TABLES) == MERGED
 
 
+@pytest.mark.slow
 async def test_retention_does_not_pass_over_a_day_that_moves(store, sql, large_day):
     of, _ = large_day
     gone = job("gone")
@@ -178,6 +181,7 @@ async def test_a_large_day_is_left_until_it_is_past(store, sql, monkeypatch):
     assert sql("SELECT count(*) FROM executions_default") == [(0,)]
 
 
+@pytest.mark.slow
 async def test_a_long_transaction_only_postpones_the_merge(store, sql, url):
     sql(daily_partition(OLD))
     with psycopg.connect(url) as conn:
@@ -187,6 +191,7 @@ async def test_a_long_transaction_only_postpones_the_merge(store, sql, url):
     assert sql(TABLES) == MERGED
 
 
+@pytest.mark.slow
 @pytest.mark.usefixtures("patient")
 async def test_a_read_that_waits_for_the_merge_finds_the_moved_rows(stores, sql, url):
     sql(daily_partition(OLD))

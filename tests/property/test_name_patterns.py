@@ -35,6 +35,7 @@ def assert_same(pattern, subjects):
     assert all(map(index.find_matching, expected)), pattern
 
 
+@pytest.mark.slow
 def test_every_short_class_matches_as_with_fnmatch():
     subjects = [subject(name) for name in (*"!,-]amz[", "a]", "[]", "[!]")]
     for length in range(6):
@@ -42,6 +43,7 @@ def test_every_short_class_matches_as_with_fnmatch():
             assert_same(f"[{''.join(members)}]", subjects)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(3))
 def test_random_patterns_match_as_with_fnmatch(seed):
     rng = random.Random(seed)

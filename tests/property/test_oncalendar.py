@@ -86,6 +86,7 @@ def test_unusual_syntax_agrees_with_systemd(expression):
     assert schedule(expression).preview(NOW, 12) == expected
 
 
+@pytest.mark.slow(except_for=["0-2026-03-27T11:11:11.5Z", "2-2026-10-23T00:30:00Z"])
 @pytest.mark.parametrize("start", ["2026-03-27T11:11:11.5Z", "2026-10-23T00:30:00Z"])
 @pytest.mark.parametrize("seed", range(10))
 def test_several_lines_fire_once_for_each_time_that_any_matches(seed, start):

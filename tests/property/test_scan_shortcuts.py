@@ -6,6 +6,7 @@ import re
 from base64 import b64encode
 from urllib.parse import quote, quote_plus
 
+import pytest
 from hypothesis import example, given
 from hypothesis import strategies as st
 
@@ -67,6 +68,7 @@ def test_escaping_does_not_change_a_token(token: str) -> None:
     assert _escaped_forms(token) == {token}
 
 
+@pytest.mark.slow
 @given(answers())
 @example((("pass word",), "pass+word"))
 @example((("sesame",), "\u017fe\u017fame"))

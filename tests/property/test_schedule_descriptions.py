@@ -151,6 +151,7 @@ def test_the_words_name_the_fires_around_a_change_of_the_clocks(
     check(f"{'0 ' if with_seconds else ''}{minute} {hour} * * *", zone, change)
 
 
+@pytest.mark.slow(except_for=["30 2 * * *-Europe/Berlin", "*/45 * * * *-UTC"])
 @pytest.mark.parametrize("zone", ["UTC", "Europe/Berlin", "Australia/Lord_Howe", "Africa/Cairo"])
 @pytest.mark.parametrize(
     "expression",
@@ -255,6 +256,7 @@ special_days = st.sampled_from(["LW", "L,15", "LW,1-3", "*/31", "13", "31", "29,
 special_weekdays = st.sampled_from(["5L", "1#2,3L", "0L,4", "7#5", "1/2", "*/7", "0-6", "1-5,0"])
 
 
+@pytest.mark.slow
 @given(days | special_days, months, weekdays | special_weekdays)
 @examples(150)
 def test_the_words_name_the_dates(day: str, month: str, weekday: str) -> None:

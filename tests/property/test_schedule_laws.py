@@ -3,6 +3,7 @@
 import json
 from typing import Any
 
+import pytest
 from hypothesis import assume, given
 from hypothesis import strategies as st
 
@@ -208,6 +209,7 @@ cron_like = st.lists(pieces, max_size=25).map("".join) | st.lists(
 ).map(" ".join)
 
 
+@pytest.mark.slow
 @given(cron_like | st.text(max_size=40), st.sampled_from(ZONES), instants)
 @examples(350)
 def test_an_expression_is_refused_or_works(expression: str, zone: str, instant: Millis) -> None:
@@ -239,6 +241,7 @@ field_names = st.sampled_from(
 )
 
 
+@pytest.mark.slow
 @given(st.dictionaries(field_names | st.text(max_size=10), json_values, max_size=6) | json_values)
 @examples(350)
 def test_garbage_is_refused_as_invalid_input(data: Any) -> None:

@@ -175,6 +175,7 @@ def sessions(market):
     return [one.date() for one in found.sessions], str(found.tz)
 
 
+@pytest.mark.slow
 @pytest.mark.filterwarnings("ignore")
 @pytest.mark.parametrize("market", sampled(["XNYS", "XLON", "XETR", "XTSE"], "XNYS"))
 def test_a_market_is_open_when_exchange_calendars_says(market):
@@ -257,6 +258,7 @@ PIECES = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @examples(900)
 @given(st.lists(st.sampled_from(PIECES), max_size=8).map("".join))
 def test_any_list_is_refused_or_reads_back_the_same(text):
@@ -278,6 +280,7 @@ LINES = [
 ]  # fmt: skip
 
 
+@pytest.mark.slow
 @examples(450)
 @given(st.lists(st.sampled_from(LINES), max_size=5))
 def test_any_icalendar_file_is_refused_or_closes_days(lines):

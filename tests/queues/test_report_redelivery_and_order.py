@@ -82,6 +82,7 @@ async def test_runs_with_ids_end_in_every_order(api):
         assert (state.health, state.runs) == ("up", ()), order
 
 
+@pytest.mark.slow
 async def test_backlog_of_heartbeats_is_not_rate_limited(api):
     update = {"scheduler_id": 7, "service_name": "a", "job_name": "b", "status": "running"}
     await deliver(api, 0, update)

@@ -116,6 +116,7 @@ def cases():
         yield pytest.param(kind, release, moves, marks=marks, id=name)
 
 
+@pytest.mark.slow(except_for=["sqlite-0005-in place", "sqlite-0032-in place"])
 @pytest.mark.parametrize(("kind", "release", "moves"), list(cases()))
 def test_stored_data_is_returned_unchanged(
     kind: str, release: str, moves: bool, tmp_path: Path

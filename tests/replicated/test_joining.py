@@ -44,6 +44,7 @@ def test_a_list_is_read_as_people_write_it() -> None:
     }
 
 
+@pytest.mark.slow
 @given(st.text("n1=.,:[]dsrvf0 -%\n٣", max_size=30))
 def test_any_text_is_refused_or_read_the_same_again(text: str) -> None:
     read = []

@@ -34,6 +34,7 @@ def old_copy(monkeypatch: pytest.MonkeyPatch) -> bytes:
         return copy.path.read_bytes()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("release", RELEASES)
 @scenario
 async def test_a_released_file_becomes_the_first_copy(cluster: Cluster, release: str) -> None:
@@ -46,6 +47,7 @@ async def test_a_released_file_becomes_the_first_copy(cluster: Cluster, release:
     assert not cluster.taken_out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["none", "failed commit"])
 @scenario
 async def test_old_programs_follow_a_migration_and_may_lead_after_it(

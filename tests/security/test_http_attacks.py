@@ -291,6 +291,7 @@ BODIES = {
 }
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", BODIES)
 async def test_bombs_are_refused_and_answered_in_words(door: Door, name: str) -> None:
     body = BODIES[name]

@@ -137,6 +137,7 @@ async def test_a_night_that_tocsin_sleeps_through_raises_no_false_alarm() -> Non
     assert await desk.down() == {1: ["died"]}
 
 
+@pytest.mark.slow(except_for=["3600000-True"])
 @pytest.mark.parametrize("restarts", [False, True])
 @pytest.mark.parametrize("ahead", [HOUR, 9 * DAY])
 async def test_a_clock_that_jumps_ahead_and_back_leaves_nothing_behind(
@@ -161,6 +162,7 @@ async def test_a_clock_that_jumps_ahead_and_back_leaves_nothing_behind(
     assert desk.news() == ["ops opened import"], "the next night is missed as ever"
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(6))
 async def test_what_is_told_is_true_and_what_is_true_is_told(seed: int) -> None:
     """Ten nights of five programs that now and then do not run, and of a Tocsin that sleeps."""

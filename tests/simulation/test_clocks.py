@@ -43,6 +43,7 @@ def slow_answers(world: World, seconds: float) -> None:
     world.faults.decide = decide
 
 
+@pytest.mark.slow(except_for=["600000"])
 @pytest.mark.parametrize("skew", [600_000, -600_000, 3_000_000_000])
 def test_a_node_with_a_wrong_clock_fires_at_the_right_instants(skew: int) -> None:
     world = World(store_clock=True, trace=True)
@@ -213,6 +214,7 @@ def test_what_waits_in_memory_goes_by_a_clock_that_was_set_forward(store_clock: 
     world.run(story)
 
 
+@pytest.mark.slow(except_for=["0.00015"])
 @pytest.mark.parametrize("rate", [150e-6, -150e-6])
 def test_a_node_that_is_cut_off_stops_calling_before_its_lease_ends(rate: float) -> None:
     world = World(store_clock=True)

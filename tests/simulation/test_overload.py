@@ -229,6 +229,7 @@ def test_a_backlog_of_skipped_runs_does_not_take_all_turns(monkeypatch):
     World().run(story, settle=False)
 
 
+@pytest.mark.slow(except_for=["750.0-False"])
 @pytest.mark.parametrize(("rate", "others"), [(0.2 * CAPACITY, True), (1.5 * CAPACITY, False)])
 def test_no_claim_is_added_without_a_backlog_or_without_another_namespace(rate, others):
     async def story(world):

@@ -25,6 +25,7 @@ def host(host):
     return host
 
 
+@pytest.mark.slow
 def test_asked_about_its_runs_it_repeats_results_and_reports_unknown_ones_as_lost(host, node):
     host.start([node.url], node.key)
     ended, running = node.offer("quick"), node.offer("gated")
@@ -109,6 +110,7 @@ def test_a_run_that_waits_for_the_clock_can_be_cancelled(host, node):
     assert ("withdrawn" in run.wait()["error"], host.ledger()) == (True, [])
 
 
+@pytest.mark.slow
 def test_the_single_file_stays_under_500_kb_and_30_mb(host, node):
     single_file(host.folder, download())
     # The second address loads TLS and the certificate authorities, as in production.

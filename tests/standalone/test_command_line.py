@@ -43,6 +43,7 @@ def test_the_installed_command_is_the_same_runner(host, node, before):
     assert node.offer("ok").wait()["exit_code"] == 0
 
 
+@pytest.mark.slow
 @pytest.mark.needs("python39")
 def test_wrong_options_are_named(host):
     base = ["runner", "--state-dir", host.state]
@@ -98,6 +99,7 @@ def test_check_finds_missing_programs_and_directories(host):
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.needs("python39")
 def test_check_finds_syntax_errors_and_runs_nothing(host):
     host.define(

@@ -156,6 +156,7 @@ def test_a_server_that_forgot_a_run_gets_the_result_again(host, node):
     assert (run.wait(), host.ledger()) == (first, ONCE)
 
 
+@pytest.mark.slow
 def test_of_two_runners_one_starts_each_run(host, node, tmp_path):
     with closing(Host(tmp_path / "other")) as other:
         other.define(quick="true")

@@ -115,6 +115,7 @@ def test_schedules_that_a_proxy_rejects_do_not_keep_the_runner_from_polling(lab)
     assert "cannot send the schedules: 413" in lab.sender.errors[0]
 
 
+@pytest.mark.slow
 @pytest.mark.needs("python39")
 def test_the_single_file_is_under_500_kb_and_needs_under_30_mb(host, node):
     single_file(host.folder, download())

@@ -263,6 +263,7 @@ async def test_a_missing_or_wrong_key_discloses_nothing(api, headers, tried):
         assert answer.headers["www-authenticate"].startswith("Bearer")
 
 
+@pytest.mark.slow(except_for=["editor"])
 @pytest.mark.parametrize("role", sampled(Role, Role.VIEWER, Role.EDITOR))
 async def test_each_role_may_do_what_it_is_for_and_no_more(api: Guarded, role: Role) -> None:
     for method, path, need in GUARDED:

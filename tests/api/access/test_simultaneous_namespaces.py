@@ -168,6 +168,7 @@ async def list_rows(store):
     }
 
 
+@pytest.mark.slow
 async def test_the_store_refuses_each_route_whose_service_picks_rows_of_another_namespace(teams):
     """The services act in red's namespace, while the store is told that the request is blue's."""
     red, audit_entry, ingest = teams[0], CallerScope.audit_entry, ReportIngester.ingest

@@ -217,6 +217,7 @@ async def test_reads_have_a_limit_of_their_own(door: Door) -> None:
         assert answer.headers["ratelimit-policy"].startswith('"reads"')
 
 
+@pytest.mark.slow(except_for=["/healthz", "/readyz"])
 @pytest.mark.parametrize("path", ["/healthz", "/readyz", "/metrics"])
 async def test_monitoring_routes_are_never_rate_limited(door: Door, path: str) -> None:
     for _ in range(110):

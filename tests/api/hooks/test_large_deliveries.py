@@ -42,6 +42,7 @@ async def measure_peak(awaitable):
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("params", "limit"), [({}, 3 * MB), (PARAMS, 70 * MB)])
 async def test_25_megabytes_are_accepted(api, params, limit):
     await api.create(name="job", schedule=None, params=params)

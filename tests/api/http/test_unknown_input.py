@@ -54,6 +54,7 @@ async def operations():
         yield await Operations(api, await api.get("/api/openapi.json")).open()
 
 
+@pytest.mark.slow
 async def test_every_operation_rejects_unknown_input_or_warns(operations):
     client, faults, nested = operations.api.client, [], set()
     listed = [

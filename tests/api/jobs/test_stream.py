@@ -216,6 +216,7 @@ async def test_read_ahead_is_bounded() -> None:
     assert store.sizes[1] >= 1_000
 
 
+@pytest.mark.slow
 async def test_read_ahead_is_bounded_for_large_lines() -> None:
     store = Slow()
     async with serving(store, limits=ROOMY) as api:

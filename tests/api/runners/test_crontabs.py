@@ -66,6 +66,7 @@ async def test_check_confirms_only_a_job_that_is_stored_as_sent(lab, runner):
     assert await stored("@daily") == {"backup": "paused"}
 
 
+@pytest.mark.slow
 async def test_many_commands_cannot_each_get_a_copy_of_many_variables(runner):
     variables = "".join(f"A{number}=1\n" for number in range(101))
     assert len(await convert(runner, variables + "@daily a\n" * 100)) == 100

@@ -14,6 +14,7 @@ def links(html):
     return re.findall(r'(?:href|src)="([^"]+)"', html.partition("<main>")[2])
 
 
+@pytest.mark.slow
 async def test_every_link_leads_to_a_page_and_a_heading(api):
     table = (UI / "components/ManualLink.tsx").read_text()
     of_the_ui = dict(re.findall(r'^  "?(\w*)"?: "(.+)",$', table, re.MULTILINE))

@@ -31,6 +31,7 @@ async def test_a_large_batch_is_parsed_by_a_worker(api, monkeypatch, method, sta
     assert len((await api.get(JOBS))["items"]) == 5
 
 
+@pytest.mark.slow
 async def test_the_node_does_not_decode_the_record_of_a_large_file_set(api, monkeypatch):
     monkeypatch.setattr(EncodedJson, "_value", None)
     owns = {"owns": {"jobs": {f"job-{number}": "0" * 100 for number in range(10_000)}}}
@@ -61,6 +62,7 @@ async def test_a_body_with_many_values_is_parsed_by_a_worker(api, monkeypatch):
     assert await api.problems("POST", JOBS, content=deep) == [("", "too_deep")]
 
 
+@pytest.mark.slow(except_for=["jobs:batch"])
 @pytest.mark.parametrize("route", ["plan", "apply", "jobs:compare", "jobs:batch"])
 async def test_the_node_loads_large_stored_jobs_a_few_at_a_time(api, monkeypatch, route):
     names = [f"a{number}" for number in range(9)]

@@ -39,6 +39,7 @@ async def test_the_output_and_the_result_of_a_command(lab):
     assert await lab.output(execution) == "before [secret] after [secret]"
 
 
+@pytest.mark.slow
 def test_the_cache_of_forms_is_bounded(monkeypatch):
     monkeypatch.setattr(value_masking, "_MAX_CACHED", 1 << 20)
     for number in range(20):

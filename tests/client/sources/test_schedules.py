@@ -77,6 +77,7 @@ def assert_agree(translated, actual, zone):
     assert monitor.signals == []
 
 
+@pytest.mark.slow(except_for=["beat-30 2 * * *-Europe/Berlin"])
 @pytest.mark.parametrize("zone", ZONES)
 @pytest.mark.parametrize("text", CELERY)
 @pytest.mark.parametrize("kind", ["beat", pytest.param("django", marks=pytest.mark.exhaustive)])

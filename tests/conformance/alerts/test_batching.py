@@ -85,6 +85,7 @@ async def play_reports(seed: int, batching: random.Random | None) -> list:
     return seen
 
 
+@pytest.mark.slow(except_for=["0", "1", "2"])
 @pytest.mark.parametrize("seed", range(scaled(20)))
 async def test_reports_have_the_same_effect_in_any_batches(seed):
     assert await play_reports(seed, random.Random(seed)) == await play_reports(seed, None)
@@ -111,6 +112,7 @@ async def play_runs(seed: int, batching: random.Random | None) -> list:
     return seen
 
 
+@pytest.mark.slow(except_for=["0", "1", "2"])
 @pytest.mark.parametrize("seed", range(scaled(20)))
 async def test_runs_have_the_same_effect_in_any_batches(seed):
     assert await play_runs(seed, random.Random(seed)) == await play_runs(seed, None)

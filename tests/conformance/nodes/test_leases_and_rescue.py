@@ -445,6 +445,7 @@ async def test_a_node_releases_only_its_own_claims(store: Store) -> None:
     assert await stored(store, theirs) == theirs.execution
 
 
+@pytest.mark.slow(except_for=["sqlite"])
 async def test_thousands_of_claims_are_released(store: Store) -> None:
     await add(store, *(job() for _ in range(1_500)))
     await join(store)

@@ -10,6 +10,7 @@ from tests.simulation.alerts.subjects import Job
 from tests.simulation.alerts.world import World
 
 
+@pytest.mark.slow(except_for=["change4-True"])
 @pytest.mark.parametrize(
     ("change", "down"),
     [

@@ -31,6 +31,7 @@ def test_there_is_no_violation_without_a_fault():
     assert simulate() == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "fault", "violation"),
     [
@@ -45,6 +46,7 @@ def test_a_fault_is_noticed(monkeypatch, function, fault, violation):
     assert violation in simulate()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("status", "permanent"), [(403, False), (410, True)])
 def test_only_a_permanent_error_of_a_webhook_requires_the_fallback_at_once(status, permanent):
     world = World(0)

@@ -37,6 +37,7 @@ def events(channel):
     return [json.loads(body)["type"].removeprefix("incident.") for body in channel.bodies]
 
 
+@pytest.mark.slow(except_for=["durations3-expected3"])
 @pytest.mark.parametrize(
     ("durations", "expected"),
     [
@@ -53,6 +54,7 @@ def test_the_default_channels_of_all_namespaces_are_notified_after_a_minute(dura
         assert "/srv/private" not in str(namespace.channels["ops"].bodies)
 
 
+@pytest.mark.slow(except_for=["timeout"])
 @pytest.mark.parametrize("error", [503, 429, "timeout"])
 def test_a_failing_channel_is_retried(error):
     async def story(world, ops):

@@ -34,6 +34,7 @@ def test_a_subject_that_fails_again_returns_to_its_full_incident():
     assert world.run(run) == {}
 
 
+@pytest.mark.slow(except_for=["recovered long ago"])
 @pytest.mark.parametrize("reason", ["recovered long ago", "acknowledged"])
 def test_an_earlier_incident_does_not_report_a_subject_that_is_down_again_as_recovered(reason):
     world = World(0)
@@ -61,6 +62,7 @@ def test_an_earlier_incident_does_not_report_a_subject_that_is_down_again_as_rec
     assert world.run(run) == {}
 
 
+@pytest.mark.slow(except_for=["True"])
 @pytest.mark.parametrize("alert_arrived", [True, False])
 def test_a_delayed_recovery_does_not_follow_the_next_alert(alert_arrived):
     world = World(0)

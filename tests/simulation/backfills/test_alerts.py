@@ -143,6 +143,7 @@ def test_reliability_counts_the_runs_today_and_keeps_what_was_missed_or_late():
     simulate(story)
 
 
+@pytest.mark.slow(except_for=["when1"])
 @pytest.mark.parametrize(
     "when", [{"names": ["load"]}, {"kinds": ["job"], "names": ["lo*"]}, {"names": ["backfill/l*"]}]
 )

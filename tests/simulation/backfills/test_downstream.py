@@ -91,6 +91,7 @@ def test_descendants_follow_a_backfill_with_other_parameters(store):
     simulate(story, store)
 
 
+@pytest.mark.slow(except_for=["child waits-True"])
 @pytest.mark.parametrize("downstream", [False, True])
 @pytest.mark.parametrize("minute", [2, 4], ids=["child waits", "child is not due yet"])
 def test_other_parameters_release_a_scheduled_child_only_with_downstream(downstream, minute):

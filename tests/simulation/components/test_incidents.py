@@ -49,6 +49,7 @@ def test_two_nodes_open_update_and_close_one_incident(store):
     simulate(story, store)
 
 
+@pytest.mark.slow(except_for=["True-None"])
 @pytest.mark.parametrize(("returns", "closing"), [(True, None), (False, "paused")])
 def test_the_death_of_the_only_node_that_knows_is_no_recovery(returns, closing):
     async def story(site):

@@ -35,6 +35,7 @@ def only_alert(site):
     return site.messages["ops"][0]["data"]["incident"]["subjects"]
 
 
+@pytest.mark.slow(except_for=["retry"])
 @pytest.mark.parametrize(
     ("fields", "quiet_for"),
     [
@@ -115,6 +116,7 @@ def test_entries_that_are_broken_at_discovery_give_one_alert():
     simulate(story)
 
 
+@pytest.mark.slow(except_for=["True-True-source_problem"])
 @pytest.mark.parametrize(
     ("has_worked", "still_lists", "kind"),
     [

@@ -12,6 +12,7 @@ from tocsin.store.replicated.log import LOG
 from tocsin.store.replicated.session import ReplicaUnusable
 
 
+@pytest.mark.slow(except_for=["1", "2", "3"])
 @pytest.mark.parametrize("seed", seeds(16))
 def test_every_promise_is_kept_in_a_cluster_by_chance(seed: int) -> None:
     build(seed).run(story)

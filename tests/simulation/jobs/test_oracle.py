@@ -4,6 +4,8 @@ import asyncio
 from copy import deepcopy
 from dataclasses import replace
 
+import pytest
+
 from tests.simulation.alerts.clock import to_rfc3339
 from tests.simulation.jobs.oracle import judge
 from tests.simulation.jobs.world import World
@@ -73,6 +75,7 @@ FALSIFICATIONS = {
 }
 
 
+@pytest.mark.slow
 def test_each_falsification_is_noticed():
     true_history = simulate()
     assert judge(true_history).violations == {}

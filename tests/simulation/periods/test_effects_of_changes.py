@@ -61,6 +61,7 @@ async def test_a_file_warns_of_a_second_payday(site, route):
     )
 
 
+@pytest.mark.slow(except_for=["second"])
 @pytest.mark.parametrize("month", ["01", "02"], ids=["first", "second"])
 @story
 async def test_a_payday_that_moves_into_the_past_needs_a_check(site, month):

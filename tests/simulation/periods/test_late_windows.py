@@ -63,6 +63,7 @@ async def test_a_period_keeps_its_start_after_a_new_schedule(site, crons, remedy
     assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
 
 
+@pytest.mark.slow(except_for=["0 1 * * *-0 * * * *-times0"])
 @pytest.mark.parametrize(
     ("old", "new", "times"),
     [
@@ -180,6 +181,7 @@ async def test_a_done_hour_inside_an_open_night_does_not_hide_the_hours_before(s
     assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
 
 
+@pytest.mark.slow
 @story
 async def test_a_repair_leaves_out_what_many_triggers_have_done(site):
     await _add_chain(site)
@@ -262,6 +264,7 @@ async def test_a_backfill_is_refused_if_the_first_window_has_only_a_part_of_a_pe
     assert (status, "another schedule" in problem["detail"]) == (422, True)
 
 
+@pytest.mark.slow(except_for=["repair"])
 @pytest.mark.parametrize("remedy", ["repair", "--for", "backfill", "bulk"])
 @story
 async def test_a_failed_night_before_the_creation_keeps_its_start(site, remedy):
@@ -289,6 +292,7 @@ async def test_a_custom_run_has_the_window_of_its_time_after_a_new_schedule(site
     assert _last_window(site, "sync") == (NIGHTS[0], NIGHTS[1])
 
 
+@pytest.mark.slow(except_for=["repair"])
 @pytest.mark.parametrize("remedy", ["release", "repair", "bulk"])
 @story
 async def test_runs_that_wait_in_a_pool_process_each_time_once(site, remedy):

@@ -33,6 +33,7 @@ async def test_a_backfill_recovers_the_job_as_a_retry_does(site, backfilled, dow
     assert await site.down() == down
 
 
+@pytest.mark.slow(except_for=["01-14T03:00-down1-trigger"])
 @pytest.mark.parametrize("action", ["backfill", "trigger"])
 @pytest.mark.parametrize(("day", "down"), [(DAYS[0], {"load": "missed"}), (DAYS[2], {})])
 @story

@@ -32,6 +32,7 @@ async def test_an_incident_retry_starts_a_child_only_after_its_parent(site):
     assert await site.down() == {}
 
 
+@pytest.mark.slow(except_for=["repair"])
 @pytest.mark.parametrize("remedy", ["trigger", "repair", "retry_all", "retry_incident"])
 @story
 async def test_a_named_run_supersedes_the_waiting_run_of_its_period(site, remedy):

@@ -101,6 +101,7 @@ def test_any_two_remedies_at_once_keep_the_promises(opening):
     race("chain", opening, CROWDS)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("opening", sampled(["slow:dump", "slow:load"], "slow:dump"))
 def test_remedies_at_the_moment_of_a_success_keep_the_promises(opening):
     race("chain", opening, [("for:load",), ("for:purge", "repair:dump"), REMEDIES])

@@ -8,6 +8,7 @@ from tests.simulation.periods.site import story
 from tests.simulation.periods.world import STEP
 
 
+@pytest.mark.slow(except_for=["delivery"])
 @pytest.mark.parametrize("way", ["trigger", "delivery"])
 @story
 async def test_sixty_triggers_in_one_millisecond_run_the_child_sixty_times(site, way):

@@ -37,6 +37,7 @@ async def fail_and_lose(site):
     await site.lose_response("pay", NIGHTS[1])
 
 
+@pytest.mark.slow(except_for=["/executions:retry-body0"])
 @pytest.mark.parametrize(("path", "body"), [BULK, INCIDENT, BACKFILL])
 @story
 async def test_it_is_left_out_and_counted_until_the_option_is_set(site, path, body):
@@ -56,6 +57,7 @@ async def test_it_is_left_out_and_counted_until_the_option_is_set(site, path, bo
     assert await site.down() == {}
 
 
+@pytest.mark.slow(except_for=["for"])
 @pytest.mark.parametrize("action", ["for", "retry", "all"])
 @story
 async def test_naming_it_or_a_backfill_of_all_periods_repeats_it(site, action):

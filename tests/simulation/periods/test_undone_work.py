@@ -26,6 +26,7 @@ async def test_a_time_that_the_overlap_policy_drops_is_skipped(site):
     assert (await site.undone(), await site.incidents()) == ([], [])
 
 
+@pytest.mark.slow(except_for=["retry_all"])
 @pytest.mark.parametrize("remedy", ["repair", "press_repair", "retry_all", "retry_incident"])
 @story
 async def test_a_day_is_billed_once_after_failed_triggers(site, remedy):

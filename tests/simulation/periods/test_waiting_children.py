@@ -50,6 +50,7 @@ async def _block_payroll(site, cause):
     assert site.successes("payroll") == []
 
 
+@pytest.mark.slow(except_for=["_outage"])
 @pytest.mark.parametrize("cause", [_outage, _overlap, _timed_pause])
 @story
 async def test_a_monthly_child_alerts_when_its_hourly_parent_drops_the_period(site, cause):

@@ -136,6 +136,7 @@ async def _lose_a_long_window(site):
     await site.visit(NIGHTS[2])
 
 
+@pytest.mark.slow(except_for=["next run"])
 @pytest.mark.parametrize("remedy", ["bulk", "incident", "backfill", "repair", "next run"])
 @story
 async def test_no_window_repeats_that_of_an_uncertain_call(site, remedy):
@@ -152,6 +153,7 @@ async def test_no_window_repeats_that_of_an_uncertain_call(site, remedy):
     assert [states[night] for night in NIGHTS] == ["uncertain", "uncertain", "done"]
 
 
+@pytest.mark.slow(except_for=["bulk after --for"])
 @pytest.mark.parametrize("remedy", ["bulk", "bulk after --for", "backfill", "advice"])
 @story
 async def test_a_requested_repeat_does_the_whole_uncertain_window_once(site, remedy):
@@ -209,6 +211,7 @@ async def test_the_first_window_of_an_existing_job_begins_after_a_retried_period
     assert _windows(site, "sync") == [(NIGHTS[1], NIGHTS[2])]
 
 
+@pytest.mark.slow(except_for=["3-0 * * * *"])
 @pytest.mark.parametrize("cron", ["0 * * * *", "0 1 1 * *"])
 @pytest.mark.parametrize("failures", [0, 3])
 @story

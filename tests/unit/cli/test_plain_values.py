@@ -1,5 +1,6 @@
 """The shortcut for plain values gives the results of Typer's own conversion."""
 
+import pytest
 import typer
 
 from tocsin.cli.common.groups import get_all_params
@@ -22,6 +23,7 @@ def outcome(process, *arguments):
         return type(error), str(error)
 
 
+@pytest.mark.slow
 def test_every_parameter_gets_the_value_or_error_that_typer_gives():
     root = typer.main.get_command(app)
     skip_needless_conversions(root)

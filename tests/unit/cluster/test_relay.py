@@ -80,6 +80,7 @@ items = st.one_of(
 )
 
 
+@pytest.mark.slow
 @given(told=st.lists(items, max_size=8))
 def test_items_survive_encoding_and_decoding(told: list[Item]) -> None:
     message = build_message(encode_message_prefix("me", 7), [encode_item(item) for item in told])

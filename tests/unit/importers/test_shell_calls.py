@@ -244,6 +244,7 @@ ENDINGS = (
 )
 
 
+@pytest.mark.slow
 def test_a_failed_request_fails_the_script_when_it_does_in_a_real_shell():
     random = Random(1)
     for _ in range(round(200 * SCALE)):

@@ -32,6 +32,7 @@ def origin():
         thread.join()
 
 
+@pytest.mark.slow
 @pytest.mark.needs("curl")
 @pytest.mark.parametrize(
     ("script", "success"),

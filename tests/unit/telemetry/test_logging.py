@@ -379,6 +379,7 @@ print("done")
 """
 
 
+@pytest.mark.slow
 @pytest.mark.needs("linux")
 @pytest.mark.parametrize("redirection", ["2>&-", "2>/dev/null", "2>&1 >/dev/null | head -n 1"])
 def test_a_process_survives_whatever_its_standard_error_is(redirection: str) -> None:

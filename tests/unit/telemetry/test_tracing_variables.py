@@ -55,6 +55,7 @@ def endpoint():
         yield {"OTEL_EXPORTER_OTLP_ENDPOINT": collector.url, "no_proxy": "*"}
 
 
+@pytest.mark.slow
 async def test_each_value_works_or_turns_tracing_off(monkeypatch, endpoint):
     for name, values in VALUES.items():
         for value in ("", "nonsense", *values):

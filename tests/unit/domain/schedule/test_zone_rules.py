@@ -79,6 +79,7 @@ def test_files_that_are_not_zones_are_not_read(name: str) -> None:
         local_rules().read_tzif(name)
 
 
+@pytest.mark.slow
 def test_packing_the_rules_takes_little_memory() -> None:
     rules = ZoneRules.unpack("2026a", system_rules().packed)
     tracemalloc.start()

@@ -12,6 +12,7 @@ from tocsin.domain.json_text import json_text
 from tocsin.store.sql.common.rows import load_json
 
 
+@pytest.mark.slow
 @given(
     st.dictionaries(st.text(max_size=20), st.integers(-(10**30), 10**30) | json_values),
     st.text(st.sampled_from("0123456789 "), max_size=40),
