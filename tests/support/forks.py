@@ -37,6 +37,7 @@ COLD_WORKERS = {"FORK_HAS_COLD_WORKERS": "1"}
 """With this variable, a forked node starts its workers as any other node does."""
 
 _forkable_paths: set[str] = set()
+_launched: list[subprocess.Popen] = []
 _prototypes: dict[str | None, "ForkServer"] = {}
 
 
@@ -87,6 +88,7 @@ def _launch(python_path: str | None) -> "ForkServer":
             env=env | PLAIN_OUTPUT | ({"PYTHONPATH": python_path} if python_path else {}),
             pass_fds=[theirs.fileno()],
         )
+    _launched.append(process)  # A fork that dropped it would warn that it still runs.
     atexit.register(process.wait)
     atexit.register(ours.close)
     return ForkServer(ours, multiprocessing.get_context("fork").Lock())
