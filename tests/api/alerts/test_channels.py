@@ -215,3 +215,10 @@ def test_a_setting_is_not_judged_until_all_its_secrets_have_values():
     written = ChannelSecrets({"url": "{{ secret.HOST }}/{{ secret.PATH }}"})
     problem = FieldProblem(field="url", message="is no URL", code="pattern")
     assert written.hide_values([problem], {"HOST": "example.com"}) == []
+
+
+async def test_the_alerting_status_counts_only_enabled_channels(api: Api) -> None:
+    for name, enabled in (("ops", True), ("old", False), ("night", True)):
+        channel = {"kind": "webhook", "settings": HOOK, "enabled": enabled}
+        await api.ask("PUT", f"{CHANNELS}/{name}", json=channel, status=201)
+    assert (await api.get("/api/v1/alerting"))["enabled_channels"] == 2

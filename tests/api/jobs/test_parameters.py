@@ -245,3 +245,16 @@ async def test_every_kind_of_target_gets_the_values(quick, kind):
         compiled = composer.compile(claim.job, getattr(stored, "request", stored))
         received = composer.render(compiled, claim.job, claim.execution)[2].decode()
     assert f"42|2025-12-31|{NOW // 1_000}" in received
+
+
+@pytest.mark.common_sql
+@pytest.mark.parametrize(
+    ("route", "body"), [("trigger", {}), ("backfills", {"from": "2025-12-29", "to": "2025-12-30"})]
+)
+async def test_the_audit_log_hides_a_sensitive_parameter(api, route, body):
+    declared = WHO | {"password": {"default": "none"}}
+    await api.create(name="job", schedule={"cron": "0 3 * * *"}, params=declared)
+    params = {"who": "one", "password": "hunter2"}
+    await api.ask("POST", f"{JOB}/{route}", status=202, json=body | {"params": params})
+    audit = (await api.ask("GET", "/api/v1/audit")).text
+    assert ('"who":"one"' in audit, "hunter2" in audit) == (True, False)
