@@ -72,7 +72,7 @@ async def test_pages_equal_the_filtered_and_sorted_jobs(api, monkeypatch):
     jobs += await add_retired_jobs(api)
     await api.ask("POST", JOBS, status=201, json=JOB | {"tags": list("abc")}, headers=QUIET)
     assert {job["status"] for job in jobs} == set(JobStatus)
-    for _ in range(scaled(60)):
+    for _ in range(scaled(120)):
         choices = {
             "status": rng.sample(STATUSES, rng.randint(1, 3)),
             "tag": rng.sample("abc", rng.randint(1, 2)),

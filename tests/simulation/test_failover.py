@@ -16,7 +16,7 @@ from tocsin.domain.instant import format_instant
 AT_MOST = 6.0
 """Seconds, with the usual lease of 5 s and heartbeat of 1 s."""
 
-SEEDS = scaled(18)
+SEEDS = scaled(60)
 
 
 def failover(
