@@ -108,6 +108,7 @@ async def test_an_update_alone_sends_no_email(
     assert box.mails == []
 
 
+@pytest.mark.slow(except_for=["markup", "lines"])
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE)
 async def test_user_input_is_escaped(
     box: MailBox, transport: Transport, authority: Authority, text: str

@@ -104,6 +104,7 @@ async def test_the_alert_follows_the_incident(
     assert all(notified.incident.id in asked.path + str(asked.body) for asked in service.asked)
 
 
+@pytest.mark.slow(except_for=["markup", "empty"])
 @pytest.mark.parametrize("text", HOSTILE.values(), ids=HOSTILE)
 async def test_whatever_users_typed_is_a_valid_alert_without_markup(
     service: Service, transport: Transport, text: str

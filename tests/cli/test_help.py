@@ -57,6 +57,7 @@ def test_every_help_fits_a_screen(show):
     assert [line for lines in shown.values() for line in lines if len(line) > COLUMNS] == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("path", SUMMARIES)
 def test_help_all_has_the_rest(show, path):
     assert f"{path} --help-all'" in show(path, "--help")

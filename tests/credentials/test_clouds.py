@@ -14,7 +14,7 @@ from tests.support.service import Answer
 from tocsin.domain.credentials.model import Credential
 
 
-@pytest.mark.slow(except_for=["key@example.com"])
+@pytest.mark.slow(except_for=["node@example.com"])
 @pytest.mark.parametrize("account", ["key@example.com", "node@example.com"])
 def test_google_tokens_have_the_right_audience_or_scopes(node, google, target, account):
     source = {"node_identity": True}

@@ -65,6 +65,7 @@ def openapi(tmp_path_factory):
         return node.start().client.get("/api/openapi.json").json()
 
 
+@pytest.mark.slow(except_for=["0032"])
 @pytest.mark.parametrize("release", RELEASES)
 def test_routes_parameters_and_fields_remain(release, openapi):
     assert list(breaking_changes(read_json(release, "openapi"), openapi)) == []

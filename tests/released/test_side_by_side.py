@@ -110,6 +110,7 @@ def test_runs_are_written_while_an_index_is_built_and_a_broken_build_is_redone(r
     }
 
 
+@pytest.mark.slow
 @pytest.mark.needs("postgres")
 def test_the_format_does_not_rise_past_an_old_node_that_is_registering(tmp_path):
     url = restored("postgres", LATEST, tmp_path)

@@ -21,6 +21,7 @@ async def api() -> AsyncIterator[Guarded]:
         yield made
 
 
+@pytest.mark.slow
 async def test_a_form_of_another_site_reaches_no_route(api: Guarded) -> None:
     """Forms can send these three kinds without asking, with whatever text in them."""
     browser = api.anonymous

@@ -32,7 +32,7 @@ def fired(world: World, job: Job) -> list[int]:
     return calls
 
 
-@pytest.mark.slow(except_for=["7200000-False"])
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("ahead", "store_clock"), [(200_000, True), (2 * HOUR, False), (YEARS, True)]
 )

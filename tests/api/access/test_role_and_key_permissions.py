@@ -289,6 +289,7 @@ def test_each_role_may_do_more_than_the_one_before() -> None:
     assert ROLE_ACTIONS[Role.ADMIN] == set(Action)
 
 
+@pytest.mark.slow(except_for=["read", "trigger", "ping", "define"])
 @pytest.mark.parametrize("action", list(Action))
 async def test_a_key_that_is_limited_to_an_action_does_nothing_else(
     api: Guarded, action: Action

@@ -303,6 +303,7 @@ async def next_runs(api):
     }
 
 
+@pytest.mark.slow
 async def test_one_file_swaps_a_weekend_day_with_the_day_of_its_schedules(api):
     assert await apply_errors(api, weekly_file(["sat", "sun"], "FRI")) == {}
     assert await apply_errors(api, weekly_file(["fri", "sat"], "SUN")) == {}

@@ -98,6 +98,7 @@ async def test_a_host_gets_one_of_two_runs_that_it_requests_at_once(lab):
     assert sum("id" in one for one in answers) == 1
 
 
+@pytest.mark.slow(except_for=["True"])
 @pytest.mark.parametrize("alone", [False, True])
 async def test_a_busy_host_queues_runs_in_order_beyond_their_start_timeout(quick, alone):
     a, b = await hosts(quick, "queue")
@@ -255,6 +256,7 @@ async def test_all_runners_starts_nothing_beyond_its_limit(quick):
     assert "101 runners match" in (await quick.get(execution))["error"]
 
 
+@pytest.mark.slow(except_for=["3"])
 @pytest.mark.parametrize("max_open", [3, 100])
 async def test_each_host_runs_every_queued_trigger(quick, monkeypatch, max_open):
     monkeypatch.setattr("tocsin.domain.claims.queue_limits.MAX_OPEN_RUNS", max_open)

@@ -14,6 +14,7 @@ from tocsin.client.sources.runs import monitor_name
 from tocsin.domain.sources import names
 
 
+@pytest.mark.slow
 @given(st.text(min_size=1, max_size=120) | st.text("ab.-_ A", min_size=1, max_size=120))
 @example("a" * 95)
 @example("a" * 96)

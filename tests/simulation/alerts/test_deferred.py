@@ -10,7 +10,7 @@ from tests.simulation.alerts.world import World
 from tests.support.scale import seeds
 
 
-@pytest.mark.slow(except_for=["DeferredScenario-0"])
+@pytest.mark.slow
 @pytest.mark.parametrize("seed", seeds(3))
 @pytest.mark.parametrize("scenario", [DeferredScenario, RunnerScenario])
 def test_the_guarantee_holds(scenario, seed):
@@ -44,6 +44,7 @@ def test_a_silent_run_is_reported_when_the_rule_that_hid_it_is_deleted():
     assert simulate("die", muted=True) == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("function", "fault", "behaviour", "violation"),
     [

@@ -157,6 +157,7 @@ def test_a_period_that_is_retried_meanwhile_is_left_out():
     simulate(story)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("store", EVERY_STORE)
 def test_a_backfill_continues_after_a_kill_and_ignores_a_new_schedule(store):
     async def story(site):

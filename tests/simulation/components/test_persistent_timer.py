@@ -8,7 +8,7 @@ from tests.cli.importing import convert_fixture, move_fixture, runner_file_fixtu
 from tests.simulation.components.installation import MINUTE, simulate
 
 
-@pytest.mark.slow(except_for=["true-1"])
+@pytest.mark.slow
 @pytest.mark.parametrize(("persistent", "runs"), [("true", 1), ("false", 0)])
 def test_the_runs_that_a_host_missed_become_one(move, persistent, runs):
     timer = units("ExecStart=/opt/sync", f"OnCalendar=*:0/8\nPersistent={persistent}")

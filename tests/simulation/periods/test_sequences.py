@@ -14,7 +14,7 @@ def check(shape, selected, store="sqlite"):
         pytest.fail(report, pytrace=False)
 
 
-@pytest.mark.slow(except_for=["windows"])
+@pytest.mark.slow
 @every_shape
 def test_the_promises_hold_after_a_failure_and_a_remedy(shape):
     check(shape, sequences.after_openings(shape))

@@ -81,7 +81,8 @@ def on_both_loops(test: Callable[..., Awaitable[None]]) -> Any:
         parameters=[*signature.parameters.values(), loop_name]
     )
     del run.__wrapped__  # type: ignore[attr-defined]
-    return pytest.mark.parametrize("loop_name", list(LOOPS))(run)
+    loops = [pytest.param("asyncio", marks=pytest.mark.slow), "uvloop"]  # Servers use uvloop.
+    return pytest.mark.parametrize("loop_name", loops)(run)
 
 
 def _open_sockets() -> set[str]:

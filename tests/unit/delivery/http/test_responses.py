@@ -254,6 +254,7 @@ def forever(*, first: bytes, then: bytes) -> Script:
     return script
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("first", "then", "status"),
     [
