@@ -270,9 +270,10 @@ async def test_dates_end_where_the_library_knows_only_a_part(api):
     assert stored["known_until"] == "2035-12-31"
 
 
-async def test_a_weekend_cannot_take_all_runs_from_a_job(api, office):
+@pytest.mark.parametrize("weekend", [["fri"], ["fri", "sat", "sun"]], ids=["moved", "longer"])
+async def test_a_weekend_cannot_take_all_runs_from_a_job(api, office, weekend):
     await api.create(name="friday", schedule=DAILY | {"cron": "0 9 * * FRI"})
-    refusal = await api.ask("PUT", OFFICE, status=422, json={"weekend": ["fri"]})
+    refusal = await api.ask("PUT", OFFICE, status=422, json={"weekend": weekend})
     assert "the job friday without runs" in refusal.text
 
 
