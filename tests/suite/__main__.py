@@ -45,8 +45,7 @@ class Suite:
                 if check.code:
                     self.report.errors.append(name)
         if not plan.exists():
-            self.report.errors.append("the tests could not be collected")
-            return 1
+            sys.exit("The tests could not be collected. The reason is shown above.")
         planned = json.loads(plan.read_text())
         self.report.tier, self.report.left_out = planned["tier"], planned["left_out"]
         self.report.overhead[tiers.COLLECTION] = planned["cpu_seconds"]
@@ -92,18 +91,25 @@ def _static_checks() -> dict[str, Finished]:
     return checks
 
 
+def _report_costs(report: Report, elapsed: float) -> None:
+    durations = Path(f".tools/durations-{report.tier or 'all'}.txt")
+    durations.parent.mkdir(exist_ok=True)
+    durations.write_text(report.durations())
+    print(f"\n{report.cpu_table()}")
+    minutes, seconds = divmod(round(elapsed), 60)
+    print(f"\nTook {minutes} min {seconds} s. {durations} lists the costliest tests first.\n")
+
+
 def main(arguments: list[str]) -> int:
     began = time.monotonic()
     needs.extend_path()
     with tempfile.TemporaryDirectory() as scratch:
         suite = Suite([one for one in arguments if one != "--static"], Path(scratch))
         code = suite.run(static="--static" in arguments)
-    durations = Path(f".tools/durations-{suite.report.tier or 'all'}.txt")
-    durations.parent.mkdir(exist_ok=True)
-    durations.write_text(suite.report.durations())
-    print(f"\n{suite.report.cpu_table()}")
-    minutes, seconds = divmod(round(time.monotonic() - began), 60)
-    print(f"\nTook {minutes} min {seconds} s. {durations} lists the costliest tests first.\n")
+    if suite.report.results:
+        _report_costs(suite.report, time.monotonic() - began)
+    elif code == pytest.ExitCode.NO_TESTS_COLLECTED:
+        print("\nNo test was selected.\n")
     print(suite.report.summary())
     return code
 

@@ -24,6 +24,8 @@ MAX_WORKERS = 8
 
 TESTS_PER_WORKER = 10
 
+_LEFT_OUT = pytest.StashKey[Counter[str]]()
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("tocsin")
@@ -66,10 +68,16 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     left_out = {item: group for item in items if (group := _left_out_as(config, item))}
     config.hook.pytest_deselected(items=list(left_out))
     items[:] = [item for item in items if item not in left_out]
-    if plan := config.getoption("plan"):
+    config.stash[_LEFT_OUT] = Counter(left_out.values())
+
+
+def pytest_collection_finish(session: pytest.Session) -> None:
+    """Write the plan, unless the collection has failed."""
+    config = session.config
+    if (plan := config.getoption("plan")) and _LEFT_OUT in config.stash and not session.testsfailed:
         planned = {
-            "tests": [item.nodeid for item in items],
-            "left_out": Counter(left_out.values()),
+            "tests": [item.nodeid for item in session.items],
+            "left_out": config.stash[_LEFT_OUT],
             "tier": config.getoption("tier"),
             "cpu_seconds": time.process_time(),
         }

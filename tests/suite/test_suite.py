@@ -24,11 +24,13 @@ def first_run():
 
 
 @pytest.fixture
-def suite(tmp_path):
+def suite(tmp_path, pytestconfig):
+    options = " ".join(pytestconfig.getini("addopts"))
+
     def run(source, *arguments, **env):
         (tmp_path / "test_it.py").write_text(HEAD + source)
         (tmp_path / "pytest.ini").write_text(
-            "[pytest]\naddopts = -p tests.suite.plugin -p no:cacheprovider\n"
+            f"[pytest]\naddopts = {options} -p tests.suite.plugin\n"
             "markers =\n needs\n alone\n exhaustive\n slow\n common_sql\n"
         )
         clean = {
@@ -190,12 +192,32 @@ def test_a_missing_program_is_a_failure_in_ci(suite):
 
 
 @pytest.mark.parametrize(
-    ("source", "expected"),
-    [("import no_such_module", 1), ("def test_a():\n import os; os._exit(0)", 1), ("", 5)],
-    ids=["broken file", "pytest vanishes", "no tests"],
+    ("source", "arguments", "expected", "reason"),
+    [
+        ("import no_such_module", [], 1, "The tests could not be collected"),
+        ("", ["no_such_folder"], 1, "not found: no_such_folder"),
+        ("def test_a():\n import os; os._exit(0)", [], 1, "1 tests have no result"),
+        ("", [], 5, "No test was selected"),
+        ("@pytest.mark.slow\ndef test_a(): pass", ["--tier=fast"], 5, "1  make test-slow"),
+    ],
+    ids=["broken file", "wrong path", "pytest vanishes", "no tests", "other tier"],
 )
-def test_a_run_that_proves_nothing_does_not_pass(suite, source, expected):
-    assert suite(source)[0] == expected
+def test_a_run_that_proves_nothing_fails_with_a_reason(
+    suite, tmp_path, source, arguments, expected, reason
+):
+    code, summary = suite(source, *arguments)
+    assert code == expected
+    assert reason in summary
+    assert not list(tmp_path.glob(".tools/durations*")), "it would replace those of a real run"
+
+
+def test_lf_reruns_only_the_tests_that_failed_in_workers(suite):
+    source = (
+        "@pytest.mark.parametrize('number', range(30))\ndef test_passes(number): pass\n"
+        "def test_fails_once(): assert not first_run()"
+    )
+    assert suite(source)[1].endswith("30 passed, 1 failed, 0 skipped\n")
+    assert suite(source, "--lf") == (0, "1 passed, 0 failed, 0 skipped\n")
 
 
 def test_nothing_is_installed_for_a_test_that_this_machine_cannot_run(monkeypatch):
