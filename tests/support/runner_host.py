@@ -122,9 +122,9 @@ class Host:
     def close(self):
         if self.process is not None:
             self.kill()
-            wait_until(
-                lambda: not _kill(self.supervisor_pids() | self.command_pids()), "nothing is left"
-            )
+            # A supervisor that outlived its command would report the kill as the run's result.
+            wait_until(lambda: not self.kill_supervisors(), "no supervisor is left")
+            wait_until(lambda: not _kill(self.command_pids()), "no command is left")
         assert "Traceback" not in self.log(), self.log()
 
 
