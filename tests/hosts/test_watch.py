@@ -85,6 +85,8 @@ def test_failures_and_a_stopped_cron_alert_but_no_deployment_or_reboot(
     host.upload(ansible, "/opt/ansible")
     for name in LINES:
         write_script(host, name, {"export": "exit 3", "locked": "sleep 999"}.get(name, "true"))
+    # If cron ran the lines before the watcher is installed, every watched run would find the lock.
+    time.sleep(62 - time.time() % 60)
     deploy(host, "v1", LINES)
     files = "crontab -l; cat /etc/crontab /etc/cron.d/*"
     before, defaults = host.run(files).stdout, host.read("/etc/default/cron")
