@@ -16,7 +16,6 @@ import pytest
 from tests.chaos.evidence import by_execution, check_gapless
 from tests.chaos.installations import PrinterNode
 from tests.chaos.replicated.scenario import check_copies, until
-from tests.postgres.roles import sql
 from tests.released.releases import (
     FORMATS,
     LATEST,
@@ -114,6 +113,7 @@ class Workload:
         """Start work through the first running node, and finish it through the last one."""
         step = next(self._steps)
         retry, failing, run = (f"{name}-{step}" for name in ("retry", "job", "run"))
+        undone = f"job-{step}-tracked"
         down = [f"down-{step}-{number}" for number in range(incidents)]
         node, now = self._running()[0], {"at": rfc3339(now_ms())}
         # A channel for each step: a single one would reach its rate limit, and wait a minute.
@@ -124,6 +124,7 @@ class Workload:
         api(node, "PUT", f"/rules/rule-{step}", {"when": {"names": down}, "remind": "1h"})
         self._put_job(node, retry, "/fail?n=1", now, retry={"initial": "2s"})
         self._put_job(node, failing, f"/status?code={400 + step}", {"every": "1d"})
+        self._put_job(node, undone, "/status?code=422", {"on_demand": True}, track="every")
         api(node, "POST", f"/jobs/{failing}/trigger")
         for name in (run, *down):
             api(node, "PUT", f"/monitors/{name}", {"schedule": {"every": "1h"}})
@@ -137,6 +138,7 @@ class Workload:
             yield
             self.webhook_is_up = True
         self._wait_notified("open", failing, *down)
+        self._fail_and_mark(undone)
         self._read_everything()
         node = self._running()[-1]
         api(node, "POST", f"/monitors/{run}/reports", {"status": "succeeded", "run": "first"})
@@ -146,6 +148,19 @@ class Workload:
         api(node, "POST", f"/jobs/{failing}/trigger")
         self._wait_notified("closed", failing, *down)
         assert api(node, "GET", f"/monitors/{run}")["health"] == "up"
+
+    def _fail_and_mark(self, job):
+        """A failed run is on each node's list of undone work, until a mark removes it."""
+
+        def listed(node):
+            return api(node, "GET", f"/undone?job={job}")["items"]
+
+        first, *_ = nodes = self._running()
+        api(first, "POST", f"/jobs/{job}/trigger")
+        until(lambda: all(map(listed, nodes)), "the failure is listed")
+        mark = {"status": "done", "periods": [entry["period"]["id"] for entry in listed(first)]}
+        api(first, "POST", f"/jobs/{job}/marks", mark)
+        until(lambda: not any(map(listed, nodes)), "the mark has removed it")
 
     @contextlib.contextmanager
     def _command_in_flight(self):
@@ -321,7 +336,7 @@ def test_replicated(old_code, workload, webhook_url, tmp_path, request):
 
 @pytest.mark.alone
 @pytest.mark.needs("postgres", "python39")
-def test_the_charts_order_finishes_an_upgrade_that_0_4_0_left_half_done(
+def test_the_charts_order_finishes_an_upgrade(
     old_code, workload, webhook_url, postgres, tmp_path, request
 ):
     """The new node starts before the old one stops, and nothing is restarted afterwards."""
@@ -336,15 +351,12 @@ def test_the_charts_order_finishes_an_upgrade_that_0_4_0_left_half_done(
     new.port = int(new.options[-1])
     with contextlib.closing(old), contextlib.closing(new):
         old.start()
-        sql(url, "DROP INDEX executions_reruns; UPDATE tocsin_version SET version_num = '0030'")
         workload.start(nodes, webhook_url)
         with workload.in_flight():
             new.start()
             assert upgrade_status(new) == "attention"
             assert old.terminate() == 0
         workload.check(rows)
-        index = "SELECT indisvalid FROM pg_index WHERE indexrelid = 'executions_reruns'::regclass"
-        assert rows.query(index) == [(True,)]
         assert_refused(old_code, url)
 
 

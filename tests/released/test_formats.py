@@ -1,6 +1,8 @@
 """Every feature states its format, and is rejected until the database has that format."""
 
+import re
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -43,12 +45,14 @@ def introduce(api, monkeypatch):
 
     async def introduce(resource, selector, **options):
         monkeypatch.setattr(formats, "FEATURES", [Feature(FORMAT, resource, selector, **options)])
-        await api.store._db.write(lambda conn: store_format(conn, FORMAT - 1))
-        await api.store.register(
-            replace(build.node("old"), name="old", load={"format": FORMAT - 1})
-        )
+        await begin_upgrade(api)
 
     return introduce
+
+
+async def begin_upgrade(api):
+    await api.store._db.write(lambda conn: store_format(conn, FORMAT - 1))
+    await api.store.register(replace(build.node("old"), name="old", load={"format": FORMAT - 1}))
 
 
 async def finish_upgrade(api):
@@ -56,15 +60,13 @@ async def finish_upgrade(api):
     assert await api.store.raise_format()
 
 
-async def save(api, resource, fields):
-    body = {
-        name: value for name, value in (MINIMAL[resource] | fields).items() if value is not None
-    }
+async def save(api, resource, fields, name="new"):
+    body = {key: value for key, value in (MINIMAL[resource] | fields).items() if value is not None}
     if resource == "person":
         return await api.client.post("/api/v1/people", json=body)
     if resource in {"key", "runner"}:
-        return await api.client.post(f"/api/v1/{resource}s", json=body | {"name": "new"})
-    return await api.client.put(f"/api/v1/{resource}s/new", json=body)
+        return await api.client.post(f"/api/v1/{resource}s", json=body | {"name": name})
+    return await api.client.put(f"/api/v1/{resource}s/{name}", json=body)
 
 
 def is_created(resource, response):
@@ -141,6 +143,35 @@ async def test_a_feature_is_rejected_until_the_format_is_raised(api, introduce, 
     await finish_upgrade(api)
     response = await save(api, feature.resource, fields)
     assert is_created(feature.resource, response), response.text
+
+
+async def test_every_feature_of_the_previous_format_is_accepted_during_the_upgrade(api):
+    await begin_upgrade(api)
+    new = {(feature.resource, feature.selector) for feature in FEATURES}
+    requests = {(resource, ""): {} for resource in MINIMAL} | EXAMPLES
+    del requests["secret", "source"]  # This node may read no file.
+    for number, ((resource, selector), fields) in enumerate(requests.items()):
+        if (resource, selector) not in new:
+            response = await save(api, resource, fields, name=f"new{number}")
+            assert is_created(resource, response), (resource, selector, response.text)
+
+
+def test_only_the_upgrade_itself_uses_the_format_of_this_version():
+    """A feature that compared with it would stop working during the next release's upgrade."""
+    source = Path(formats.__file__).parents[1]
+    texts = {path: path.read_text("utf-8") for path in source.rglob("*.py")}
+    users = {
+        path.relative_to(source).as_posix()
+        for path, text in texts.items()
+        if re.search(r'(?<!")\bFORMAT\b', text)
+    }
+    assert users == {
+        *("domain/formats.py", "engine/engine.py", "engine/maintenance/format_upgrade.py"),
+        *("node/doctor/database.py", "services/common/upgrade_guard.py"),
+        *("store/migrations/__init__.py", "store/port/maintenance.py"),
+        *("store/sql/nodes/formats.py", "store/sqlite/schema.py"),
+    }, "compare with the number of the feature's format"
+    assert "Feature(FORMAT" not in texts[Path(formats.__file__)]
 
 
 async def test_a_default_value_is_accepted_and_the_error_says_what_to_do(api, introduce):

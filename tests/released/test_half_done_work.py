@@ -51,15 +51,12 @@ async def count_new_rows(store):
     return [(await sql(store, f"SELECT count(*) FROM {table}"))[0][0] for table in NEW_TABLES]
 
 
-@pytest.mark.parametrize("is_raised", [False, True], ids=["beside old nodes", "upgraded"])
-async def test_every_operation_is_finished(api, is_raised):
+async def test_every_operation_is_finished(api):
     store = api.store
     kinds = {operation.kind for operation in await store.list_operations()}
     assert kinds == set(OperationKind) - {OperationKind.JOB_BATCH, OperationKind.AUDIT}
-    if is_raised:
-        assert await store.raise_format()
     await take_steps(store, NOW)
-    assert any(await count_new_rows(store)) == is_raised, "old nodes would overlook them"
+    assert any(await count_new_rows(store))
     await finish_operations(store, NOW)
     await check_all(store, NOW)
 
@@ -74,14 +71,11 @@ async def test_every_operation_is_finished(api, is_raised):
     assert [execution["state"] for execution in paused] == ["cancelled"] * 5
 
 
-async def test_stored_state_moves_once_the_format_is_raised(api):
+async def test_stored_state_is_read_before_and_after_it_moves(api):
     store = api.store
     edited = (await store.get_job("default", "edited", now=NOW)).job
 
-    async def move_and_read():
-        while await store.reorganize():
-            pass
-        await store.delete_refusals([])
+    async def read_state():
         past = await store.read_periods(lambda reader: reader.list_past_schedules(edited), now=NOW)
         return (
             len((await api.get("/api/v1/owners/shop"))["owns"]["jobs"]),
@@ -92,8 +86,10 @@ async def test_stored_state_moves_once_the_format_is_raised(api):
 
     expected = 3_000, [(NOW, "0 9 * * *")], ["too large"], ["default"]
     await finish_operations(store, NOW)
-    assert (await move_and_read(), await count_new_rows(store)) == (expected, [0, 0, 0, 0])
-    assert await store.raise_format()
-    assert (await move_and_read(), await count_new_rows(store)) == (expected, [0, 1, 3, 1])
+    assert (await read_state(), await count_new_rows(store)) == (expected, [0, 0, 0, 0])
+    while await store.reorganize():
+        pass
+    await store.delete_refusals([])
+    assert (await read_state(), await count_new_rows(store)) == (expected, [0, 1, 3, 1])
     assert [name for (name,) in await sql(store, "SELECT name FROM facts") if "/" in name] == []
     assert await sql(store, "SELECT name FROM documents ORDER BY 1") == [("office",), ("shop",)]

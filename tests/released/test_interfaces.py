@@ -10,7 +10,7 @@ import typer
 import tocsin
 import tocsin.client
 from tests.released.features import resolve
-from tests.released.releases import HERE, RELEASES, read_json, releases_with
+from tests.released.releases import HERE, LATEST, RELEASES, read_json, releases_with
 from tests.support.process import Tocsin, clean_environment, run_tocsin
 from tocsin.cli.main import app
 
@@ -65,7 +65,7 @@ def openapi(tmp_path_factory):
         return node.start().client.get("/api/openapi.json").json()
 
 
-@pytest.mark.slow(except_for=["0032"])
+@pytest.mark.slow(except_for=[LATEST])
 @pytest.mark.parametrize("release", RELEASES)
 def test_routes_parameters_and_fields_remain(release, openapi):
     assert list(breaking_changes(read_json(release, "openapi"), openapi)) == []

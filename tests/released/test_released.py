@@ -20,13 +20,16 @@ from tests.released.releases import (
     releases_with,
 )
 from tests.support.postgres import shared_server
-from tests.support.process import Rows, Tocsin, wait_until
+from tests.support.process import Rows, Tocsin, now_ms, rfc3339, wait_until
 from tests.support.runner_host import AWAIT_GATE, Host
 from tests.support.single_file import single_file
 from tocsin.cli.main import run
+from tocsin.domain.periods.tracking import ENTRY_RETENTION
 from tocsin.node import databases
 
 KEY = "released-admin-key-0123456789abcdefghij"
+SIGN_IN = "/api/v1/session/password"
+ACCOUNT = {"email": "colleague@example.com", "password": "a released password, long enough"}
 ENVIRONMENT = {
     "TOCSIN_BOOTSTRAP_KEY": KEY,
     "TOCSIN_SECRET_KEY": "AAECAwQFBgcICQoLDA0ODxAREhMUFRYXGBkaGxwdHh8=",
@@ -46,6 +49,7 @@ MOVES = {
     "updated_at",
     "next_at",
     "last_delivery",
+    "signed_in_at",
 }
 """What changes with time, or with being looked at."""
 
@@ -94,6 +98,12 @@ def drop_new_outcomes(responses):
         del channel["error"]
     for digest in responses.get("digests", ()):
         del digest["error"]
+    for person in responses.get("people", ()):
+        if person["status"] == "invited":  # The invitation expires.
+            del person["status"], person["link_expires_at"]
+    oldest = rfc3339(now_ms() - ENTRY_RETENTION)
+    if any(entry["period"]["fire_time"] < oldest for entry in responses.get("undone", ())):
+        del responses["undone"]
 
 
 def moved(url: str, home: Path) -> str:
@@ -116,7 +126,7 @@ def cases():
         yield pytest.param(kind, release, moves, marks=marks, id=name)
 
 
-@pytest.mark.slow(except_for=["sqlite-0005-in place", "sqlite-0032-in place"])
+@pytest.mark.slow(except_for=["sqlite-0005-in place", f"sqlite-{LATEST}-in place"])
 @pytest.mark.parametrize(("kind", "release", "moves"), list(cases()))
 def test_stored_data_is_returned_unchanged(
     kind: str, release: str, moves: bool, tmp_path: Path
@@ -158,6 +168,16 @@ def test_stored_data_is_returned_unchanged(
             ],
             "backfills": {
                 job: node.get(f"/jobs/{job}/backfills") for job in before.get("backfills", ())
+            },
+            "people": node.get("/people")["items"],
+            "undone": listed(client, "/api/v1/undone"),
+            "marked": {
+                job: listed(client, f"/api/v1/jobs/{job}/periods")
+                for job in before.get("marked", ())
+            },
+            "password works": {
+                job: httpx.post(client.base_url.join(SIGN_IN), json=ACCOUNT).is_success
+                for job in before.get("password works", ())
             },
             "hooks": {job: node.get(f"/jobs/{job}/hook") for job in before.get("hooks", ())},
             "output": {

@@ -9,12 +9,13 @@ import pytest
 
 from tests.postgres.roles import sql
 from tests.released.databases import restored
-from tests.released.releases import FORMATS, LATEST
+from tests.released.releases import FORMATS, LATEST, RELEASES
 from tests.support.process import WAIT_TIMEOUT, wait_until
 from tocsin.cli.main import run
 from tocsin.domain.errors import SchemaMismatch, StoreError
 from tocsin.domain.formats import FORMAT
 from tocsin.node import databases
+from tocsin.store.migrations import HEAD
 from tocsin.store.postgres.database import make_engine, transaction
 from tocsin.store.sql.nodes.formats import raise_format
 
@@ -37,11 +38,28 @@ def registration(number):
 
 
 @ON_BOTH
-def test_a_migration_leaves_the_revision_and_format_that_0_4_0_accepts(kind, tmp_path):
-    url = restored(kind, LATEST, tmp_path)
+@pytest.mark.parametrize("release", RELEASES[-2:])
+def test_a_migration_leaves_the_format_of_the_previous_release(kind, release, tmp_path):
+    url = restored(kind, release, tmp_path)
     assert (databases.migrate(url), databases.migrate(url)) == (True, False)
     stored = execute(url, "SELECT version_num, format FROM tocsin_version")
-    assert stored == [(LATEST, FORMATS[LATEST])]
+    assert stored == [(HEAD, FORMATS[LATEST])] == [(HEAD, FORMAT - 1)]
+
+
+@ON_BOTH
+def test_an_unfinished_upgrade_from_0_4_0_continues_once_its_nodes_have_stopped(kind, tmp_path):
+    url = restored(kind, "0037", tmp_path)
+    unfinished = "version_num = '0032', hidden_revision = '0037', format = 5"
+    execute(url, f"UPDATE tocsin_version SET {unfinished}")
+    execute(url, registration(5))
+    with pytest.raises(SchemaMismatch, match="too old to run beside this version"):
+        databases.migrate(url)
+
+    execute(url, "DELETE FROM nodes")
+    assert databases.migrate(url)
+    assert execute(url, "SELECT * FROM tocsin_version") == [(HEAD, FORMAT - 1, None)]
+    with pytest.raises((sqlite3.Error, psycopg.Error), match="a newer Tocsin has upgraded it"):
+        execute(url, registration(5))
 
 
 @ON_BOTH
@@ -52,7 +70,7 @@ def test_the_next_versions_additions_are_accepted_until_it_raises_the_format(
     databases.migrate(url)
     execute(url, "CREATE TABLE added (id integer)")
     execute(url, "ALTER TABLE jobs ADD COLUMN added integer")
-    newer = f"version_num = '9999', hidden_revision = NULL, format = {FORMAT}"
+    newer = f"version_num = '9999', format = {FORMAT}"
     execute(url, f"UPDATE tocsin_version SET {newer}")
     assert (databases.migrate(url), databases.check_database(url)) == (False, [])
     databases.check_schema(url)
@@ -78,7 +96,7 @@ def test_a_version_can_be_skipped_only_once_its_nodes_have_stopped(kind, tmp_pat
     assert databases.migrate(url)
     copy = f"sqlite:///{tmp_path}/copy.db"
     assert run(["database", "copy", url, copy]) == 0
-    assert execute(copy, "SELECT format FROM tocsin_version") == [(5,)]
+    assert execute(copy, "SELECT format FROM tocsin_version") == [(FORMAT - 1,)]
 
 
 @pytest.mark.slow

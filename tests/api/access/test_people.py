@@ -18,10 +18,8 @@ from tests.api.access.accounts import (
 from tests.api.access.callers import log
 from tests.api.harness import JOB, JOBS, KEYS
 from tests.support import build
-from tocsin.domain.formats import FORMAT
 from tocsin.domain.instant import DAY, format_instant
 from tocsin.services.access import people
-from tocsin.store.sql.nodes.formats import store_format
 
 PERSON = f"{PEOPLE}/{EMAIL}"
 END = "/api/v1/sessions:end"
@@ -288,16 +286,12 @@ async def test_audit_entries_and_acknowledgements_name_the_person(site):
     ]
 
 
-async def test_during_an_upgrade_nobody_is_stored_but_a_leaver_can_be_removed(site, store):
-    await store._db.write(lambda conn: store_format(conn, FORMAT - 1))
-    await store.register(replace(build.node("old"), load={"format": FORMAT - 1}))
+async def test_a_leaver_whom_0_4_0_left_only_a_session_can_be_removed(site, store):
     browser = await site.single_sign_on("leaver", "root")
+    await store._db.write(lambda conn: conn.exec_driver_sql("DELETE FROM access_people"))
     [first] = await store.list_keys()
     old_key = replace(first, name="old", created_by="Leaver")
     await store.replace_key(old_key, if_hash=first.hash)
-    assert (await site.invite()).json()["errors"][0]["code"] == "upgrade_in_progress"
-    assert (await site.sign_in()).status_code == 401, "a stranger must not learn of the nodes"
-    assert store.table("access_people") == store.table("sign_in_attempts") == {}
     removal = (await site.admin.delete(f"{PEOPLE}/leaver")).json()
     assert [key["name"] for key in removal["keys"]] == ["old"]
     assert not await is_signed_in(browser)

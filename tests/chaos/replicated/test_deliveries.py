@@ -7,14 +7,14 @@ from urllib.parse import urlsplit
 import pytest
 
 from tests.chaos.conftest import ON_REPLICAS
-from tests.released.releases import released_code
+from tests.released.releases import LATEST, released_code
 from tests.support.process import wait_until
 from tests.support.replicas import Replicas
 
 pytestmark = [*ON_REPLICAS, pytest.mark.exhaustive, pytest.mark.needs("git")]
 
 
-@pytest.mark.parametrize("others", ["current", "0032"])
+@pytest.mark.parametrize("others", ["current", LATEST])
 def test_each_delivery_runs_once_or_is_reported(tmp_path, others):
     with Replicas(tmp_path) as cluster, ThreadPoolExecutor() as pool:
         if others != "current":

@@ -9,13 +9,11 @@ from tests.support.build import HOUR, NOW, SECOND, at, current_node, fail, job, 
 from tests.support.drive import add, claim, record, trigger
 from tests.support.pools import put_pool
 from tocsin.domain.executions.model import Reason
-from tocsin.domain.formats import FORMAT
 from tocsin.domain.jobs.model import Overlap
 from tocsin.engine.buffer import ClaimBuffer
 from tocsin.engine.held_payloads import HeldPayloads
 from tocsin.store.port import ExecutionQuery
 from tocsin.store.sql.executions.tables import output_chunks, trigger_bodies
-from tocsin.store.sql.nodes.formats import store_format
 
 FULL = {"default": 32 << 20}
 KINDS = pytest.mark.parametrize("fields", [{}, {"pool": "db"}], ids=["plain", "pool"])
@@ -63,10 +61,17 @@ async def list_owners(store):
     return await store._db.read(lambda conn: [set(conn.scalars(query)) for query in queries])
 
 
+def store_as_format_5(conn):
+    """Move the bodies to the chunk of output that ends at offset 0."""
+    for run_id, data in conn.execute(select(trigger_bodies)).all():
+        chunk = {"start_offset": -len(data), "end_offset": 0, "attempt": 0, "data": data}
+        conn.execute(output_chunks.insert().values(execution_id=run_id, **chunk))
+    conn.execute(trigger_bodies.delete())
+
+
 async def test_bodies_from_before_and_after_the_upgrade_are_sent_and_expire(store):
-    await store._db.write(lambda conn: store_format(conn, FORMAT - 1))
     old = await add_triggers(store, 1, "old")
-    await store._db.write(lambda conn: store_format(conn, FORMAT))
+    await store._db.write(store_as_format_5)
     new = await add_triggers(store, 10, "new")
     assert await list_owners(store) == [set(old), set(new)]
     assert not await store.read_output(min(old), offset=0, limit=10)

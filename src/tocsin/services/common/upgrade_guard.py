@@ -28,6 +28,11 @@ class UpgradeGuard:
             ", ".join(f"{node.name} (format {node.format}, {node.address})" for node in older),
         )
 
+    @property
+    def is_upgrading(self) -> bool:
+        """Whether some features of this version still wait for the stored format."""
+        return self.format < FORMAT
+
     def require(self, features: Sequence[Feature]) -> None:
         """Raise ``InvalidInput`` if one of the features needs a newer format."""
         if newer := [feature for feature in features if feature.format > self.format]:

@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from tocsin.domain.calendars.binding import bind_calendar
 from tocsin.domain.dependencies.graph import cycle_error, parent_job_names
 from tocsin.domain.errors import FieldProblem, Forbidden, InvalidInput
-from tocsin.domain.formats import FORMAT, added_features
+from tocsin.domain.formats import added_features
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.codec import spec_to_json
 from tocsin.domain.jobs.lifecycle import JobDefinition, plan_create
@@ -190,7 +190,7 @@ class CreationValidator(ScopedService):
                 if not whole:
                     self._scope.require_tag(spec.tags)
                 self._scope.require_target(spec.target)
-                may_reject = guard is None or guard.format < FORMAT
+                may_reject = guard is None or guard.is_upgrading
                 if may_reject and (features := added_features("job", spec_to_json(spec))):
                     guard = guard or await UpgradeGuard.load(self._store)
                     guard.require(features)

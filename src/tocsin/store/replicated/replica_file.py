@@ -13,7 +13,6 @@ from sqlalchemy.exc import DBAPIError
 
 from tocsin.domain.errors import StoreCorrupt
 from tocsin.store import migrations
-from tocsin.store.migrations import legacy
 from tocsin.store.replicated import session
 from tocsin.store.replicated.checksum import table_names
 from tocsin.store.replicated.log import EntryKind, LogEntry, LogRecord
@@ -77,7 +76,6 @@ class ReplicaFile:
             raw_connection(conn).execute("PRAGMA user_version = 0")
             raw_connection(conn).execute(_CREATE_REPLICA_TABLE)
             raw_connection(conn).execute("INSERT INTO replica VALUES (?, 0)", (cluster,))
-            legacy.reveal_revision(conn)  # Older nodes compare it with that of each log entry.
             _backfill_column_defaults(raw_connection(conn))
         self.load()
 
@@ -128,7 +126,7 @@ class ReplicaFile:
         with self._connection() as conn:
             raw_connection(conn).execute("BEGIN IMMEDIATE")
             raw_connection(conn).set_trace_callback(ran.append)
-            migrations.upgrade(conn, str(self.path), replicated=True)
+            migrations.upgrade(conn, str(self.path))
             _backfill_column_defaults(raw_connection(conn))
             raw_connection(conn).set_trace_callback(None)
         changing = [one for one in ran if one.lstrip().upper().startswith(_WRITE_KEYWORDS)]

@@ -30,5 +30,5 @@ MOVERS = (move_past_schedules, move_owner_record, _delete_leftovers)
 
 
 def move_legacy_state(conn: Connection) -> bool:
-    """Move a part, after the format was raised; return whether there was any."""
+    """Move a part; return whether there was any."""
     return any(move(conn) for move in MOVERS)

@@ -4,7 +4,7 @@ A trigger on ``nodes`` refuses a node of an older format. That also stops one th
 check at its start, or that registers again after losing its lease.
 """
 
-from sqlalchemy import Connection, Integer, Text, column, func, null, select, table, update
+from sqlalchemy import Connection, Integer, Text, column, select, table, update
 
 from tocsin.domain.formats import FORMAT
 from tocsin.store.port import Node
@@ -21,11 +21,6 @@ version = table(
 
 STORED_FORMAT = select(version.c.format)
 
-REVEAL_REVISION = update(version).values(
-    version_num=func.coalesce(version.c.hidden_revision, version.c.version_num),
-    hidden_revision=null(),
-)
-
 
 def load_format(conn: Connection) -> int:
     """Return the stored format."""
@@ -34,7 +29,7 @@ def load_format(conn: Connection) -> int:
 
 def store_format(conn: Connection, number: int) -> None:
     """Store a format, whichever nodes are registered."""
-    conn.execute(REVEAL_REVISION.values(format=number))
+    conn.execute(update(version).values(format=number))
 
 
 def list_nodes_before(conn: Connection, number: int) -> list[Node]:

@@ -1,4 +1,4 @@
-"""Format 5 stores operations as metadata keys. They are written so until the format is raised."""
+"""Format 5 stored operations as metadata keys. Each moves to its table when it next changes."""
 
 from tocsin.store.port.operations import Operation, OperationKind
 from tocsin.store.sql.common.metadata_keys import prefix_range
