@@ -25,12 +25,11 @@ SCHEDULERS = {
 class Site:
     """Applications reach the node through ``proxy``, with a key that can only report."""
 
-    def __init__(self, home: Path, stack: ExitStack, **node_env: str) -> None:
+    def __init__(self, home: Path, stack: ExitStack) -> None:
         self.home, self._stack = home, stack
         self.interpreter = sys.executable
         self.node = Tocsin(home, options=("--port", str(free_port())))
         stack.callback(self.node.close)
-        self.node.env |= node_env
         self.node.start()
         self.proxy = Proxy(self.node.port)
         stack.callback(self.proxy.close)

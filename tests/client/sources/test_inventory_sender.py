@@ -44,6 +44,13 @@ def test_a_lasting_error_is_logged_once(caplog):
     assert caplog.text.count("no such key") == 1
 
 
+def test_a_refused_inventory_is_logged_with_the_trouble_that_it_would_have_carried(caplog):
+    sender = sender_to(lambda request: httpx.Response(422, json={"detail": "unknown field"}))
+    for _ in range(2):
+        assert not sender.send(ENTRIES, trouble="a report was refused")
+    assert (caplog.text.count("unknown field"), caplog.text.count("a report was refused")) == (1, 1)
+
+
 def test_only_the_error_is_sent_if_the_entries_cannot_be_listed(caplog):
     requests = queue.Queue()
     assert sender_to(requests.put).tick(lambda: 1 / 0) > 0

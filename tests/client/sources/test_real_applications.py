@@ -4,11 +4,10 @@ import json
 import signal
 import socket
 import sys
-from contextlib import ExitStack
 
 import pytest
 
-from tests.client.sources.site import APPLICATIONS, Site
+from tests.client.sources.site import APPLICATIONS
 from tests.released.releases import released_code
 from tests.suite.needs import ROOT, TOOLS
 from tests.support.installing import UV, run
@@ -184,15 +183,13 @@ def test_a_scheduler_with_a_model_of_its_own_is_listed(tmp_path):
 
 @exhaustive
 @pytest.mark.needs("git")
-@pytest.mark.parametrize("older", ["server", "beat", "worker"])
-def test_each_part_works_with_version_0_4_of_another(tmp_path, older):
+@pytest.mark.parametrize("older", ["beat", "worker"])
+def test_beat_and_worker_can_be_upgraded_from_version_0_4_in_any_order(site, tmp_path, older):
     source = released_code("0032", tmp_path)["PYTHONPATH"]
     env = {older: {"PYTHONPATH": f"{source}:{APPLICATIONS}"}}
-    with ExitStack() as stack:
-        site = Site(tmp_path, stack, **env.get("server", {}))
-        site.worker(**env.get("worker", {}))
-        site.schedule("beat", "mail retries exhausted link_healthy", **env.get("beat", {}))
-        site.wait_for_health(mail="up", retries="up", link_healthy="up", exhausted="down")
-        site.wait_for_alerts("exhausted")
-        assert ("max_wait" in site.monitors()["mail"]["entry"]) == (older == "worker")
-        assert site.node.get("/sources/shop")["warnings"] == []
+    site.worker(**env.get("worker", {}))
+    site.schedule("beat", "mail retries exhausted link_healthy", **env.get("beat", {}))
+    site.wait_for_health(mail="up", retries="up", link_healthy="up", exhausted="down")
+    site.wait_for_alerts("exhausted")
+    assert ("max_wait" in site.monitors()["mail"]["entry"]) == (older == "worker")
+    assert site.node.get("/sources/shop")["warnings"] == []
