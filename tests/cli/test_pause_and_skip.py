@@ -13,6 +13,7 @@ def test_a_skip_and_a_timed_pause_are_shown_and_outlast_apply(shell):
     shell.apply()
     assert "\nskips " in shell.run("jobs", "skip", "backup")
     assert "\nresumes " in shell.run("jobs", "pause", "backup", "--until", "in 2h")
+    assert "(in 2h 59m)" in shell.run("jobs", "pause", "backup", "--until", "3h")
     shell.write(shell.run("export").replace("log: hi", "log: ho"))
     assert "1 updated" in shell.apply()
     shown = shell.run("jobs", "show", "backup")

@@ -182,6 +182,9 @@ async def test_python_values_are_accepted_in_any_field(client: AsyncClient) -> N
     assert [one.id async for one in client.executions.list(since=asked.fire_time)] == [asked.id]
     with pytest.raises(TimeoutError, match="still pending"):
         await client.executions.wait(asked.id, timeout=0)
+    assert await client.jobs.stop("export", note="It hangs") == [asked.id]
+    assert await client.jobs.stop("export", force=True) == []
+    asked = await client.jobs.trigger("export")
     assert (await client.jobs.cancel("export")).status == "cancelled"
     assert (await client.executions.wait(asked.id)).state == "cancelled"
 

@@ -52,11 +52,11 @@ def test_repair_on_an_incident_runs_its_execution_and_not_a_newer_one(visit, nod
 def test_the_servers_warning_about_a_change_stays_until_it_is_closed(visit, node):
     node.create([{"name": "load", "schedule": {"cron": "0 3 * * *"}, "target": {"log": "x"}}])
     page = visit().open("/jobs/load")
-    # An invalid end gets a warning, and no form sends one.
-    page.route("**/pause", lambda route: route.continue_(post_data={"until": "never"}))
+    # An unknown field gets a warning, and no form sends one.
+    page.route("**/pause", lambda route: route.continue_(post_data={"priority": 1}))
     page.get_by_role("button", name="Pause").click()
     warning = page.get_by_role("alert").filter(has_text="Warning")
-    expect(warning).to_contain_text("the job is paused until it is resumed")
+    expect(warning).to_contain_text('ignored in the body: "priority"')
     warning.get_by_role("button").click()
     expect(warning).to_have_count(0)
 

@@ -45,6 +45,7 @@ async def check_absent(client: httpx.AsyncClient, job: dict[str, Any], execution
             ("POST", "/pause"),
             ("POST", "/resume"),
             ("POST", "/cancel"),
+            ("POST", "/stop"),
             ("POST", "/trigger"),
             ("GET", "/status"),
             ("GET", "/stats"),

@@ -59,6 +59,7 @@ NEEDS = {
     ("POST", "/api/v1/jobs/{ref}/skip"): "pause",
     ("POST", "/api/v1/jobs/{ref}/unskip"): "resume",
     ("POST", "/api/v1/jobs/{ref}/cancel"): "cancel",
+    ("POST", "/api/v1/jobs/{ref}/stop"): "cancel",
     ("POST", "/api/v1/jobs/{ref}/trigger"): "trigger",
     ("GET", "/api/v1/jobs/{ref}/hook"): "read",
     ("POST", "/api/v1/jobs/{ref}/hook"): "define",

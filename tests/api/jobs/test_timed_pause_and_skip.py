@@ -66,14 +66,6 @@ async def test_a_one_off_job_runs_unless_its_time_is_within_the_pause(api, until
     assert await outcomes(api) == [outcome]
 
 
-@pytest.mark.parametrize("until", ["tomorrow \N{SNOWMAN}", hours(0), 7])
-async def test_an_end_that_is_unreadable_or_past_still_pauses_and_warns(api, until):
-    await api.create(name="job")
-    response = await api.ask("POST", f"{JOB}/pause", json={"until": until})
-    assert (response.json()["status"], response.json().get("paused_until")) == ("paused", None)
-    assert response.headers["tocsin-warning"].startswith('ignored in the body: "until"; until must')
-
-
 @pytest.mark.parametrize("overlap", ["allow", "replace"])
 async def test_one_run_is_skipped(api, overlap):
     await api.create(name="job", overlap=overlap, **HOURLY)

@@ -58,6 +58,9 @@ EXEMPTIONS = {
     ],
     "It takes effect after a day, which is longer than a scenario.": ["Job*.*retention"],
     "It has the effect of a trigger: see api/hooks/test_trigger_urls.py.": ["POST /hooks/*"],
+    "It cancels single executions, as users do here: see api/executions/test_stop.py.": [
+        "POST /jobs/{ref}/stop"
+    ],
     "It is always refused.": ["OnDemandIn.on_demand=False", "OnDemandIn.jitter", "OnDemandIn.*_at"],
     "It only supplies dates, as `closed` does: see tests/api/calendars.": [
         "POST /calendars/{name}/refresh",

@@ -1076,7 +1076,10 @@ export interface paths {
         };
         get?: never;
         put?: never;
-        /** Cancel a job and its live executions */
+        /**
+         * Cancel a job: end its schedule and its live executions
+         * @description To end only the current runs, use `POST /api/v1/jobs/{ref}/stop`.
+         */
         post: operations["cancelJob"];
         delete?: never;
         options?: never;
@@ -1405,6 +1408,26 @@ export interface paths {
         get: operations["getJobStatus"];
         put?: never;
         post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/api/v1/jobs/{ref}/stop": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        get?: never;
+        put?: never;
+        /**
+         * Stop a job's current runs
+         * @description Cancels its running and waiting executions. The schedule continues.
+         */
+        post: operations["stopJob"];
         delete?: never;
         options?: never;
         head?: never;
@@ -6711,7 +6734,7 @@ export interface components {
             reason?: string | null;
             /**
              * Until
-             * @description By default until it is resumed.
+             * @description An instant, or a duration such as `2h`. By default until it is resumed.
              */
             until?: string | null;
         };
@@ -7005,6 +7028,23 @@ export interface components {
             status: components["schemas"]["JobStatus"];
             /** Version */
             version: number;
+        };
+        /**
+         * JobStopOut
+         * @description The executions that were cancelled. Both lists are empty if nothing was running.
+         */
+        JobStopOut: {
+            job: components["schemas"]["JobOut"];
+            /**
+             * Stopped
+             * @description The ids of those that have ended.
+             */
+            stopped: string[];
+            /**
+             * Stopping
+             * @description The ids of those that end when their runner or target confirms.
+             */
+            stopping: string[];
         };
         /**
          * KeyCreatedOut
@@ -8735,7 +8775,7 @@ export interface components {
             note?: string | null;
             /**
              * Until
-             * @description By default until it is resumed.
+             * @description An instant, or a duration such as `2h`. By default until it is resumed.
              */
             until?: string | null;
         };
@@ -12724,6 +12764,7 @@ export type JobScheduleIn = components['schemas']['JobScheduleIn'];
 export type JobStatsOut = components['schemas']['JobStatsOut'];
 export type JobStatus = components['schemas']['JobStatus'];
 export type JobStatusOut = components['schemas']['JobStatusOut'];
+export type JobStopOut = components['schemas']['JobStopOut'];
 export type KeyCreatedOut = components['schemas']['KeyCreatedOut'];
 export type KeyIn = components['schemas']['KeyIn'];
 export type KeyOut = components['schemas']['KeyOut'];
@@ -23832,6 +23873,134 @@ export interface operations {
             };
             /** @description The database is unavailable; retry */
             503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+        };
+    };
+    stopJob: {
+        parameters: {
+            query?: {
+                /** @description End a deferred execution without waiting for its target. */
+                force?: boolean;
+            };
+            header?: {
+                /** @description The namespace of the request (or use the `namespace` parameter). Defaults to the key's namespace, or to `default` for a key for all namespaces. */
+                "Tocsin-Namespace"?: string;
+            };
+            path: {
+                /** @description Id or name of a job. */
+                ref: string;
+            };
+            cookie?: never;
+        };
+        requestBody?: {
+            content: {
+                /**
+                 * @example {
+                 *       "note": "The database is being restored."
+                 *     }
+                 */
+                "application/json": components["schemas"]["NoteIn"];
+            };
+        };
+        responses: {
+            /** @description The job and the cancelled executions */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["JobStopOut"];
+                };
+            };
+            /** @description The body is not JSON */
+            400: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Missing or invalid key */
+            401: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Permission denied */
+            403: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Not found */
+            404: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The body is too large */
+            413: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Unsupported media type */
+            415: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The request is not valid; `errors` names each offending field */
+            422: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description Too many requests; `Retry-After` says when to try again */
+            429: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description The database is unavailable; retry */
+            503: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/problem+json": components["schemas"]["Problem"];
+                };
+            };
+            /** @description A limit is reached, or the disk is full */
+            507: {
                 headers: {
                     [name: string]: unknown;
                 };

@@ -29,8 +29,8 @@ from tocsin.api.http.responses import items_json, json_response, replay_headers
 from tocsin.api.http.warnings import warn
 from tocsin.api.jobs.examples import TRIGGER
 from tocsin.api.jobs.hidden_parents import concealed_response
-from tocsin.api.jobs.render import job_status_json
-from tocsin.api.jobs.schemas import JobStatusOut
+from tocsin.api.jobs.render import job_json, job_status_json
+from tocsin.api.jobs.schemas import JobStatusOut, JobStopOut
 from tocsin.api.pools.render import pool_wait_json
 from tocsin.api.system.render import job_stats_json
 from tocsin.api.system.schemas import JobStatsOut
@@ -105,6 +105,21 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         requested = await scoped(request).trigger(ref, data, key=key)
         warn(request, *requested.warnings)
         return await _accepted_response(context, request, requested)
+
+    @app.post(
+        f"{_JOB}/stop",
+        summary="Stop a job's current runs",
+        description="Cancels its running and waiting executions. The schedule continues.",
+        responses=response_docs(200, JobStopOut, "The job and the cancelled executions", 404, 507),
+        openapi_extra=note_docs(),
+    )
+    @requires(Action.CANCEL)
+    async def stop_job(ref: JobRef, request: Request, force: _Force = False) -> Response:
+        runs = await scoped(request).with_note(await read_note(request)).stop_job(ref, force=force)
+        if runs.has_backfill:
+            warn(request, "the job's backfill or repair goes on with its next run; cancel it too")
+        body = {"job": job_json(runs.view), "stopped": runs.stopped, "stopping": runs.stopping}
+        return await concealed_response(context, request, body)
 
     @app.get(
         f"{_JOB}/status",

@@ -38,8 +38,7 @@ from tocsin.api.jobs.stream_results import JOB_LINES, JobLineOut
 from tocsin.domain.access.audit import ANONYMOUS
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.executions.model import State
-from tocsin.domain.instant import Millis
-from tocsin.services.common.instants import read_instant
+from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.slots import SlotLimiter
 from tocsin.services.jobs.schemas import ECHOED, BatchIn, JobIn, JobPatch, JobPauseIn
 from tocsin.store.port import JobQuery, JobSort, JobView
@@ -254,7 +253,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.PAUSE)
     async def pause_job(ref: JobRef, request: Request) -> Response:
         fields = await read_lenient(request, JobPauseIn)
-        until = _read_pause_end(request, fields.get("until"), context.now())
+        until = read_pause_end(fields.get("until"), context.now())
         jobs = scoped(request).with_note(select_note(request, fields))
         view = await jobs.pause(ref, until=until, match=parse_if_match(request))
         warn(request, *view.warnings)
@@ -301,7 +300,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @app.post(
         f"{PREFIX}/{{ref}}/cancel",
-        summary="Cancel a job and its live executions",
+        summary="Cancel a job: end its schedule and its live executions",
+        description="To end only the current runs, use `POST /api/v1/jobs/{ref}/stop`.",
         responses=response_docs(200, JobOut, "The updated job", 404, 409, 412, 507, headers=ETAG),
         openapi_extra=note_docs(headers=[IF_MATCH]),
     )
@@ -311,18 +311,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return await job_response(
             context, request, await jobs.cancel(ref, match=parse_if_match(request))
         )
-
-
-def _read_pause_end(request: Request, text: str | None, now: Millis) -> Millis | None:
-    """Return when a pause ends. A bad time only warns: released clients rely on the job pausing."""
-    if text is None:
-        return None
-    until = read_instant(text, "until", [])
-    if until is not None and until > now:
-        return until
-    ignore_fields(request, ["until"])
-    warn(request, "until must be a future RFC 3339 instant; the job is paused until it is resumed")
-    return None
 
 
 def _warn_of_echoed_fields(request: Request, definitions: object) -> None:

@@ -201,3 +201,14 @@ class PreviewOut(TypedDict):
             "than the server allows (`too_often`). Empty for a saved job."
         ),
     ]
+
+
+class JobStopOut(TypedDict):
+    """The executions that were cancelled. Both lists are empty if nothing was running."""
+
+    job: JobOut
+    stopped: Annotated[list[str], Field(description="The ids of those that have ended.")]
+    stopping: Annotated[
+        list[str],
+        Field(description="The ids of those that end when their runner or target confirms."),
+    ]

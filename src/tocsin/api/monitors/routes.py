@@ -50,7 +50,7 @@ from tocsin.api.monitors.schemas import (
 from tocsin.api.resources.documents import DryRunQuery
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.monitors.model import Health
-from tocsin.services.common.instants import require_instant
+from tocsin.services.common.pauses import read_pause_end
 from tocsin.services.common.validation import validate_input
 from tocsin.services.monitors.schemas import (
     MonitorIn,
@@ -222,8 +222,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def pause_monitor(ref: MonitorRef, request: Request) -> Response:
         data = await read_optional_json(request, limits.body)
         fields = validate_input(PauseIn, data)
-        text = fields.get("until")
-        until = None if text is None else require_instant(text, "until")
+        until = read_pause_end(fields.get("until"), context.now())
         paused = await scoped(request).with_note(fields.get("note")).pause(ref, until=until)
         return monitor_response(paused, request)
 

@@ -47,7 +47,9 @@ COMMAND_HINTS = {
     "history": "executions list JOB",
     "ps": "jobs list",
     "start": "jobs resume JOB' or 'tocsin jobs trigger JOB",
-    "stop": "jobs pause JOB' or 'tocsin jobs cancel JOB",
+    "stop": "jobs stop JOB",
+    "kill": "jobs stop JOB",
+    "abort": "jobs stop JOB",
 }
 """The command to suggest when a user types a command name from another tool."""
 

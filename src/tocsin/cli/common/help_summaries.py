@@ -67,7 +67,7 @@ SUMMARIES: Mapping[str, Summary] = {
         ),
     ),
     "jobs": Summary(
-        shown="list show preview create update delete pause resume trigger repair mark",
+        shown="list show preview create update delete pause resume trigger stop repair mark",
         examples=(
             "tocsin jobs create ping --every 30s --url https://example.com/hook",
             "tocsin jobs trigger ping --wait",

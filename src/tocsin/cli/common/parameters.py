@@ -49,6 +49,9 @@ TagFilter: TypeAlias = Annotated[
     list[str] | None, typer.Option("--tag", "-t", metavar="TAG", help="Filter by tag.")
 ]
 Yes: TypeAlias = Annotated[bool, typer.Option("--yes", "-y", help="Skip confirmation.")]
+ForceEnd: TypeAlias = Annotated[
+    bool, typer.Option("--force", help="Do not wait for a deferred target or a runner to confirm.")
+]
 Wait: TypeAlias = Annotated[
     bool, typer.Option("--wait", "-w", help="Wait for the result, and fail if the execution fails.")
 ]
@@ -216,8 +219,8 @@ PauseEnd: TypeAlias = Annotated[
     str | None,
     typer.Option(
         "--until",
-        metavar="INSTANT",
-        help="Resume automatically: 18:00, 'in 2h', 2026-12-24T18:00:00Z.",
+        metavar="INSTANT|DURATION",
+        help="Resume automatically: 2h, 18:00, 2026-12-24T18:00:00Z.",
     ),
 ]
 

@@ -10,6 +10,7 @@ from tocsin.cli.common.parameters import (
     AsJson,
     ExecutionRef,
     ExecutionRefs,
+    ForceEnd,
     IdempotencyKey,
     Limit,
     Note,
@@ -133,10 +134,7 @@ app.command(rich_help_panel=READ_PANEL)(tail)
 @app.command(rich_help_panel=CONTROL_PANEL)
 def cancel(
     executions: ExecutionRefs,
-    force: Annotated[
-        bool,
-        typer.Option("--force", help="Do not wait for a deferred target or a runner to confirm."),
-    ] = False,
+    force: ForceEnd = False,
     note: Note = None,
     server: Server = DEFAULT_SERVER,
     as_json: AsJson = False,

@@ -39,7 +39,7 @@ from tocsin.cli.jobs.backfill import backfill
 from tocsin.cli.jobs.create import create
 from tocsin.cli.jobs.definition import (
     parse_pairs,
-    parse_time_option,
+    parse_pause_end,
     read_json_option,
     without_none,
 )
@@ -51,6 +51,7 @@ from tocsin.cli.jobs.parents import format_job_schedule
 from tocsin.cli.jobs.periods import periods
 from tocsin.cli.jobs.preview import preview
 from tocsin.cli.jobs.repair import repair
+from tocsin.cli.jobs.stop import confirm_end_of_schedules, stop
 from tocsin.cli.jobs.trigger_url import trigger_url
 from tocsin.cli.jobs.update import update
 from tocsin.cli.remote.api import connect, resource_path
@@ -58,6 +59,7 @@ from tocsin.cli.remote.errors import ApiError, errors_with_option_names
 from tocsin.cli.remote.operations import (
     FIRST_NOTE,
     delete_resources,
+    is_interactive,
     list_items,
     run_for_each_resource,
     show_with_pause,
@@ -174,8 +176,8 @@ def pause(
 ) -> None:
     """Pause jobs and cancel their waiting executions."""
     body: dict[str, Any] | None = note_body(note)
-    if end := parse_time_option("--until", until, None):
-        if parse_instant(end) <= now_ms():  # The server would pause the jobs without an end.
+    if end := parse_pause_end(until):
+        if parse_instant(end) <= now_ms():  # An older server would pause without an end.
             raise usage_error(f"--until: must be in the future, such as 'in 2h', not {end}")
         body = {**(body or {}), "until": end}
     _post_job_action(server, jobs, "pause", "paused", as_json, body=body)
@@ -201,11 +203,24 @@ def resume(jobs: JobRefs, server: Server = DEFAULT_SERVER, as_json: AsJson = Fal
     _post_job_action(server, jobs, "resume", "resumed", as_json)
 
 
+app.command(rich_help_panel=CONTROL_PANEL)(stop)
+
+
 @app.command(rich_help_panel=CONTROL_PANEL)
 def cancel(
-    jobs: JobRefs, note: Note = None, server: Server = DEFAULT_SERVER, as_json: AsJson = False
+    jobs: JobRefs,
+    yes: Yes = False,
+    note: Note = None,
+    server: Server = DEFAULT_SERVER,
+    as_json: AsJson = False,
 ) -> None:
-    """Cancel jobs and their waiting executions. Definitions and history are kept."""
+    """End the schedule of jobs for good. To end only a run, use 'tocsin jobs stop'.
+
+    Unfinished runs are cancelled too. Definitions and history are kept.
+    Asks on a terminal if a job could run again.
+    """
+    if not yes and is_interactive():
+        confirm_end_of_schedules(server, jobs)
     _post_job_action(server, jobs, "cancel", "cancelled", as_json, body=note_body(note))
 
 

@@ -3,6 +3,7 @@
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, fields
 from functools import partial
 from typing import Any
@@ -205,6 +206,14 @@ def parse_time_option(option: str, text: str | None, timezone: str | None) -> st
         return format_instant(parse_user_time(text, now=now_ms(), zone=zone))
     except ValueError as error:
         raise usage_error(f"{option}: {error}") from None
+
+
+def parse_pause_end(text: str | None) -> str | None:
+    """Convert ``--until``, which is a time or a duration from now, to RFC 3339."""
+    if text is not None and text[-1:].isalpha():  # A bare number could be a time of day.
+        with suppress(ValueError):
+            return format_instant(now_ms() + parse_duration(text))
+    return parse_time_option("--until", text, None)
 
 
 def parse_past_time_option(option: str, text: str | None) -> str | None:

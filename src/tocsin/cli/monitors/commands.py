@@ -29,7 +29,7 @@ from tocsin.cli.display.output import (
     format_schedule,
     print_json,
 )
-from tocsin.cli.jobs.definition import parse_time_option
+from tocsin.cli.jobs.definition import parse_pause_end
 from tocsin.cli.jobs.marks import build_mark_command
 from tocsin.cli.jobs.preview import print_preview
 from tocsin.cli.monitors.create import create, update
@@ -162,7 +162,7 @@ def pause(
     as_json: AsJson = False,
 ) -> None:
     """Pause monitors: expect no reports and send no alerts."""
-    body = {} if until is None else {"until": parse_time_option("--until", until, None)}
+    body = {} if until is None else {"until": parse_pause_end(until)}
     body |= note_body(note) or {}
     _post_monitor_action(server, monitors, "pause", "paused", body=body, as_json=as_json)
 

@@ -84,9 +84,14 @@ def show_with_pause(
     (print_json if as_json else display)(item)
 
 
+def is_interactive() -> bool:
+    """Return whether a person can see a question and answer it."""
+    return sys.stdin.isatty() and sys.stdout.isatty()
+
+
 def delete_resources(server: str, collection: str, refs: Sequence[str], *, yes: bool) -> None:
     """Delete resources, confirming first on a terminal unless ``yes``."""
-    if not yes and sys.stdin.isatty() and sys.stdout.isatty():
+    if not yes and is_interactive():
         what = refs[0] if len(refs) == 1 else f"{len(refs)} {collection}"
         if not typer.confirm(f"Delete {what}?"):
             raise CommandFailed("nothing was deleted")

@@ -3,7 +3,7 @@
 import asyncio
 import socket
 import time
-from collections.abc import AsyncIterator, Mapping
+from collections.abc import AsyncIterator, Mapping, Sequence
 from datetime import date, datetime, timezone
 from typing import Any
 from urllib.parse import quote
@@ -65,7 +65,7 @@ class AsyncJobs:
     async def pause(
         self, ref: str, until: Instant | None = None, *, note: str | None = None
     ) -> Job:
-        """Pause a job until a given time, or until it is resumed."""
+        """Pause a job until a time, for a duration such as ``"2h"``, or until it is resumed."""
         body = given({"until": until, "note": note})
         return Job.of(await self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
 
@@ -82,8 +82,19 @@ class AsyncJobs:
         """Undo the skip of a job's next run."""
         return Job.of(await self._transport.call("POST", _path("jobs", ref, "unskip")))
 
+    async def stop(
+        self, ref: str, *, force: bool = False, note: str | None = None
+    ) -> Sequence[str]:
+        """Cancel a job's running and waiting executions, and return their ids.
+
+        The schedule continues. ``force`` ends them without waiting for their target to confirm.
+        """
+        path, params = _path("jobs", ref, "stop"), {"force": force or None}
+        runs = await self._transport.call("POST", path, params=params, body=given({"note": note}))
+        return [*runs["stopped"], *runs["stopping"]]
+
     async def cancel(self, ref: str, *, note: str | None = None) -> Job:
-        """Cancel a job and its unfinished executions."""
+        """End a job's schedule and its unfinished executions; ``stop`` keeps the schedule."""
         body = given({"note": note})
         return Job.of(await self._transport.call("POST", _path("jobs", ref, "cancel"), body=body))
 

@@ -2,7 +2,7 @@
 
 import socket
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import date, datetime, timezone
 from typing import Any
 from urllib.parse import quote
@@ -62,7 +62,7 @@ class Jobs:
         return Job.of(self._transport.call("PATCH", _path("jobs", ref), body=job_of(fields)))
 
     def pause(self, ref: str, until: Instant | None = None, *, note: str | None = None) -> Job:
-        """Pause a job until a given time, or until it is resumed."""
+        """Pause a job until a time, for a duration such as ``"2h"``, or until it is resumed."""
         body = given({"until": until, "note": note})
         return Job.of(self._transport.call("POST", _path("jobs", ref, "pause"), body=body))
 
@@ -79,8 +79,17 @@ class Jobs:
         """Undo the skip of a job's next run."""
         return Job.of(self._transport.call("POST", _path("jobs", ref, "unskip")))
 
+    def stop(self, ref: str, *, force: bool = False, note: str | None = None) -> Sequence[str]:
+        """Cancel a job's running and waiting executions, and return their ids.
+
+        The schedule continues. ``force`` ends them without waiting for their target to confirm.
+        """
+        path, params = _path("jobs", ref, "stop"), {"force": force or None}
+        runs = self._transport.call("POST", path, params=params, body=given({"note": note}))
+        return [*runs["stopped"], *runs["stopping"]]
+
     def cancel(self, ref: str, *, note: str | None = None) -> Job:
-        """Cancel a job and its unfinished executions."""
+        """End a job's schedule and its unfinished executions; ``stop`` keeps the schedule."""
         body = given({"note": note})
         return Job.of(self._transport.call("POST", _path("jobs", ref, "cancel"), body=body))
 

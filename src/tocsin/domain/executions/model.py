@@ -272,6 +272,10 @@ class Execution(Value, frozen=True, kw_only=True, gc=False):
         """Whether the execution is unfinished, that is, pending or claimed."""
         return not self.state.final
 
+    def is_planned_ahead(self, now: Millis) -> bool:
+        """Whether it is a future run of the schedule, which exists as a node claims runs early."""
+        return self.trigger is TriggerKind.SCHEDULE and not self.attempts and self.due > now
+
     @property
     def deferred(self) -> bool:
         """Whether an external worker is completing the attempt, so that no node owns it."""

@@ -1,6 +1,6 @@
 """Operations on executions."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Protocol
@@ -73,6 +73,9 @@ LIVE_SHOWN = 100
 OUTPUT_PAGE = 32
 """Chunks of output in one response."""
 
+STOP_PAGE = 100
+"""Executions that are read at a time to stop a job."""
+
 
 class _Store(
     DeferredStore,
@@ -121,6 +124,18 @@ class OutputPage:
     execution: Execution
     chunks: Sequence[OutputChunk]
     more: bool
+
+
+@dataclass(frozen=True, kw_only=True, slots=True)
+class StoppedRuns:
+    """The ids of the executions that stopping a job has cancelled."""
+
+    view: JobView
+    stopped: Sequence[str]
+    stopping: Sequence[str]
+    """Those that end when their runner or deferred target confirms."""
+    has_backfill: bool
+    """Whether a backfill or repair of the job is running, which will start further runs."""
 
 
 class ExecutionService(AuditedService[_Store]):
@@ -342,24 +357,79 @@ class ExecutionService(AuditedService[_Store]):
         Raises ``NotFound`` if it is unknown, and ``Conflict`` (``already_ended``) if it has
         succeeded, failed or been skipped.
         """
-        before, now = await self.get(ref), self._now()
-        entry = self._audit_entry(
-            "execution.cancel", before, {"state": before.state}, {"state": State.CANCELLED}
-        )
-        ended = await self._store.cancel_executions(
-            reason=Reason.REQUESTED, now=now, execution_id=before.id, force=force, audit=[entry]
-        )
-        if ended:
-            self._bus.publish(ExecutionsChanged(executions=ended))
-            return ended[0]
+        before = await self.get(ref)
+        if (cancelled := await self._cancel_if_live(before, force=force)) is not None:
+            return cancelled
         after = await self.get(before.id)
         if after.state is not State.CANCELLED:
             raise Conflict(
                 f"execution {after.id} has ended as {after.state.value}; it cannot be cancelled",
                 code="already_ended",
             )
+        entry = self._cancel_entry(before)
         await self._record_note(entry.action, entry.subject)
         return after
+
+    async def stop_job(self, ref: str, *, force: bool = False) -> StoppedRuns:
+        """Cancel a job's running and waiting executions like ``cancel``, and keep its schedule."""
+        job = (await self.get_job(ref)).job
+        stopped, stopping = list[str](), list[str]()
+        async for run in self._list_runs_to_stop(job):
+            if (cancelled := await self._cancel_if_live(run, force=force)) is not None:
+                (stopping if cancelled.live else stopped).append(run.id)
+        backfills = await self._store.list_backfills(job.id, 1)
+        return StoppedRuns(
+            view=await self.get_job(job.id),
+            stopped=stopped,
+            stopping=stopping,
+            has_backfill=any(backfill.running for backfill in backfills),
+        )
+
+    async def _list_runs_to_stop(self, job: Job) -> AsyncIterator[Execution]:
+        """Yield a job's current runs, with the claimed ones last and otherwise newest first.
+
+        The end of a run frees its place in a queue or a pool. In this order, no run that is about
+        to be cancelled can take that place and start.
+        """
+        now, claimed = self._now(), list[Execution]()
+        query = ExecutionQuery(
+            namespace=job.namespace,
+            job_id=job.id,
+            states=(State.PENDING, State.CLAIMED),
+            limit=STOP_PAGE,
+        )
+        while True:
+            page = await self._store.list_executions(query)
+            for run in page.items:
+                if run.is_planned_ahead(now):
+                    continue
+                if run.state is State.CLAIMED:
+                    claimed.append(run)
+                else:
+                    yield run
+            if page.next is None:
+                break
+            query = replace(query, cursor=page.next)
+        for run in claimed:
+            yield run
+
+    async def _cancel_if_live(self, run: Execution, *, force: bool) -> Execution | None:
+        ended = await self._store.cancel_executions(
+            reason=Reason.REQUESTED,
+            now=self._now(),
+            execution_id=run.id,
+            force=force,
+            audit=[self._cancel_entry(run)],
+        )
+        if not ended:
+            return None
+        self._bus.publish(ExecutionsChanged(executions=ended))
+        return ended[0]
+
+    def _cancel_entry(self, run: Execution) -> AuditEntry:
+        return self._audit_entry(
+            "execution.cancel", run, {"state": run.state}, {"state": State.CANCELLED}
+        )
 
     def _audit_entry(
         self, action: str, execution: Execution, before: Json, after: Json

@@ -11,6 +11,7 @@ from typing_extensions import TypedDict
 from tocsin.domain.dependencies.model import MAX_PARENTS, ON_MISS, ON_SUCCESS
 from tocsin.services.common.links import LinksIn
 from tocsin.services.common.notes import NoteIn
+from tocsin.services.common.pauses import PauseEnd
 from tocsin.services.common.schemas import (
     DURATION_SCHEMA,
     INSTANT_SCHEMA,
@@ -325,7 +326,7 @@ class JobIn(TypedDict, total=False):
 class JobPauseIn(NoteIn, total=False):
     """How long a job's pause lasts, and why."""
 
-    until: Annotated[OptionalInstant, Field(description="By default until it is resumed.")]
+    until: PauseEnd
 
 
 class JobPatch(JobIn, total=False):

@@ -7,6 +7,7 @@ from typing_extensions import TypedDict
 
 from tocsin.services.common.links import LinksIn
 from tocsin.services.common.notes import Note
+from tocsin.services.common.pauses import PauseEnd
 from tocsin.services.common.schemas import Duration, KeywordList, OptionalInstant, ShortText, Tag
 from tocsin.services.common.validation import STRICT
 from tocsin.services.jobs.schemas import MAX_DESCRIPTION, NAME_PATTERN, ScheduleIn
@@ -267,7 +268,7 @@ class ReportIn(TypedDict, total=False):
 class PauseIn(TypedDict, total=False):
     """How long a pause lasts, and why."""
 
-    until: Annotated[OptionalInstant, Field(description="By default until it is resumed.")]
+    until: PauseEnd
     note: Note
 
 

@@ -1,0 +1,40 @@
+"""The ``until`` of a request that pauses a job or a monitor."""
+
+from contextlib import suppress
+from typing import Annotated, TypeAlias
+
+from pydantic import Field, SkipValidation, WithJsonSchema
+
+from tocsin.domain.duration import parse_duration
+from tocsin.domain.errors import InvalidInput
+from tocsin.domain.instant import Millis, parse_instant
+from tocsin.services.common.schemas import INSTANT_SCHEMA
+
+_DURATION_SCHEMA = {"type": "string", "maxLength": 64, "examples": ["2h"]}
+
+PauseEnd: TypeAlias = Annotated[
+    SkipValidation[str | None],
+    WithJsonSchema({"anyOf": [INSTANT_SCHEMA, _DURATION_SCHEMA, {"type": "null"}]}),
+    Field(description="An instant, or a duration such as `2h`. By default until it is resumed."),
+]
+
+
+def read_pause_end(value: object, now: Millis) -> Millis | None:
+    """Return when a pause ends; raises ``InvalidInput`` unless that is in the future."""
+    if value is None:
+        return None
+    end = now
+    if isinstance(value, str):
+        with suppress(ValueError):
+            end = parse_instant(value)
+        # A duration needs its unit here, because a Unix time would be read as decades.
+        if value.strip()[-1:].isalpha():
+            with suppress(ValueError):
+                end = now + parse_duration(value)
+    if end <= now:
+        raise InvalidInput.of(
+            "until",
+            "must be in the future: a duration with a unit, such as 2h, or an instant such as "
+            "2026-12-24T18:00:00Z; leave it out to pause without an end",
+        )
+    return end
