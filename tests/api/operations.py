@@ -2,10 +2,15 @@
 
 import copy
 import re
+from unittest.mock import AsyncMock, Mock
 
-from tests.api.access.callers import ADMIN
+import pytest
+
+from tests.api.access.callers import ADMIN, guarded
 from tests.api.executions.deferred import Lab
 from tests.api.harness import JOBS
+from tests.support import build
+from tests.support.stores import InMemory
 
 API = "/api/v1"
 
@@ -139,3 +144,18 @@ class Operations:
         for key, part in schema.get("properties", {}).items():
             inner = value.get(key) if isinstance(value, dict) else None
             yield from self.objects(part, inner, (*at, key))
+
+
+@pytest.fixture
+async def operations():
+    sso = AsyncMock(session_lifetime=1_000)
+    sso.begin_sign_in.return_value = ("https://login.example.com", "state", "verifier")
+    sso.complete_sign_in.return_value = "token"
+    membership = AsyncMock()
+    membership.admit_node.return_value = "node-b"
+    membership.require_removable.return_value = Mock()
+    membership.require_removable.return_value.name = "node-b"
+    async with guarded(InMemory(), demo=True, sso=sso, attempt=build.attempt(1)) as server:
+        api = server.api
+        api.context.services.members._optional_membership = membership
+        yield await Operations(api, await api.get("/api/openapi.json")).open()

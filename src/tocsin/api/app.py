@@ -141,7 +141,8 @@ alerts you when something fails or is missed.
 Errors are problem details (RFC 9457) with a stable `code`, and one entry in `errors` per offending
 field. Instants are RFC 3339 in UTC. Durations are written `30s`, `1h30m`, `PT30S` or as a number of
 seconds, and returned as `30s`. Unknown fields and query parameters are rejected, or else
-named in the response header `Tocsin-Warning`. Lists are `{"items": [...], "next_cursor": ...}`.
+named in the response header `Tocsin-Warning`. A field that would limit an action, such as
+`dry_run`, is never ignored. Lists are `{"items": [...], "next_cursor": ...}`.
 Accept fields and states that you do not know.
 
 Requests carry a key (`Authorization: Bearer KEY` or `X-API-Key: KEY`) or the cookie of a session.

@@ -1,15 +1,13 @@
 """No input is accepted and ignored: each operation of the OpenAPI document rejects it or warns."""
 
 import re
-from unittest.mock import AsyncMock, Mock
 
 import pytest
 
-from tests.api.access.callers import guarded
 from tests.api.harness import JOB, JOBS
-from tests.api.operations import NEEDS_ACCOUNT, Operations
-from tests.support import build
-from tests.support.stores import InMemory
+from tests.api.operations import NEEDS_ACCOUNT, operations
+
+__all__ = ["operations"]
 
 UNKNOWN = "no_such_input"
 
@@ -37,21 +35,6 @@ def with_unknown_field(value, at):
 def is_rejected(response):
     """Whether an error names the unknown input; that of a batch's item counts."""
     return re.search(rf'"field":"[^"]*{UNKNOWN}"', response.text) is not None
-
-
-@pytest.fixture
-async def operations():
-    sso = AsyncMock(session_lifetime=1_000)
-    sso.begin_sign_in.return_value = ("https://login.example.com", "state", "verifier")
-    sso.complete_sign_in.return_value = "token"
-    membership = AsyncMock()
-    membership.admit_node.return_value = "node-b"
-    membership.require_removable.return_value = Mock()
-    membership.require_removable.return_value.name = "node-b"
-    async with guarded(InMemory(), demo=True, sso=sso, attempt=build.attempt(1)) as server:
-        api = server.api
-        api.context.services.members._optional_membership = membership
-        yield await Operations(api, await api.get("/api/openapi.json")).open()
 
 
 @pytest.mark.slow

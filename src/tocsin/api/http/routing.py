@@ -18,7 +18,11 @@ from starlette.types import Scope
 from tocsin.api.auth.authenticator import Authenticator, set_caller
 from tocsin.api.auth.route_requirements import RoutePermission, get_route_permission
 from tocsin.api.http.error_responses import RequestRejected, handle_exception
-from tocsin.api.http.lenient_body import warn_of_unread_body
+from tocsin.api.http.lenient_body import (
+    declare_query_parameters,
+    read_declared,
+    warn_of_unread_body,
+)
 from tocsin.api.http.warnings import add_warning_header, warn
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.errors import FieldProblem, InvalidInput, StoreError, TocsinError
@@ -31,7 +35,7 @@ Handler = Callable[[Request], Coroutine[Any, Any, Response]]
 
 
 class Route(APIRoute):
-    """A route that authorizes the caller, rejects unknown parameters and warns of an unread body.
+    """A route that authorizes the caller, rejects unknown parameters and checks an unread body.
 
     Its endpoint must declare a permission. Endpoints that take only the request skip FastAPI's
     costly parameter resolution.
@@ -55,6 +59,14 @@ class Route(APIRoute):
         allowed = (*_list_query_parameters(self), *(undeclared or ()))
         if permission.namespaced:
             allowed = (*allowed, "namespace")
+        # An action that declares no body never reads one, so it is checked here, before it acts.
+        # Public and lenient routes take payloads, or imitate other products.
+        checks_body = not (
+            permission.public
+            or lenient
+            or self.methods == {"GET"}
+            or "requestBody" in (self.openapi_extra or ())
+        )
 
         async def authorize_and_handle(request: Request) -> Response:
             if not permission.public:
@@ -66,6 +78,9 @@ class Route(APIRoute):
                 elif any(name not in allowed for name in request.query_params):
                     valid = ", ".join(allowed) or "none"
                     warn(request, f"a query parameter was ignored; valid parameters are {valid}")
+            declare_query_parameters(request, allowed)
+            if checks_body:
+                await read_declared(request)
             response = await handler(request)
             await warn_of_unread_body(request)
             add_warning_header(request, response)

@@ -8,6 +8,7 @@ from tocsin.api.auth.authenticator import scoped_to_caller
 from tocsin.api.auth.route_requirements import requires
 from tocsin.api.context import ApiContext
 from tocsin.api.http.body import read_json
+from tocsin.api.http.lenient_body import refuse_limits
 from tocsin.api.http.openapi import request_docs, response_docs
 from tocsin.api.http.responses import items_json, json_response
 from tocsin.api.http.warnings import ignore_fields
@@ -72,6 +73,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def put_source(name: SourceName, request: Request) -> Response:
         limit = min(MAX_INVENTORY_BYTES, context.body_limits.batch)
         data = await read_json(request, limit, remedy="divide the entries among several sources")
+        refuse_limits(request, data, SourceIn.__annotations__)
         contact = await scoped(request).put(name, data)
         ignore_fields(request, contact.ignored_fields)
         return json_response(_contact_json(contact, context.now()))
