@@ -3,7 +3,6 @@
 Whatever needs a package index must come from a fixture with a wider scope than the test.
 """
 
-import shutil
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -14,6 +13,7 @@ from tests.hosts.host import Host
 from tests.hosts.installation import copy_checkout, download_wheels
 from tests.hosts.server import Authority, Server
 from tests.support.network import isolated
+from tests.support.runner_host import small_disk
 
 
 def pytest_itemcollected(item: pytest.Item) -> None:
@@ -33,8 +33,10 @@ def boot(tmp_path: Path, network: Path) -> Iterator[Callable[[str], Host]]:
     with ExitStack() as stack:
 
         def boot_host(name: str) -> Host:
-            host = Host(tmp_path / name, name)
-            stack.callback(shutil.rmtree, tmp_path / name)
+            # In a container, tmp_path is on an overlay, which cannot hold another one's changes.
+            disk = stack.enter_context(small_disk(tmp_path / name, megabytes=4_096))
+            assert disk, "a tmpfs cannot be mounted"
+            host = Host(disk, name)
             stack.callback(host.power_off)
             stack.callback(lambda: host.is_running and host.run("journalctl -n 60", check=False))
             host.boot()

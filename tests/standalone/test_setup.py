@@ -126,12 +126,14 @@ def test_the_installed_program_starts_whatever_the_length_of_its_first_line(tmp_
 @pytest.mark.needs("root")
 def test_without_systemd_the_setup_fails_but_the_program_that_it_installed_runs(host, server):
     """Only a private mount namespace separates this from a real host; there is no ``--root``."""
-    for name in ("etc", "work", "bin"):
+    for name in ("changes", "bin"):
         (host.folder / name).mkdir()
     (host.folder / "download.pyz").write_bytes(build_single_file("1.2.3"))
     script = f"""
         set -e; cd {host.folder}
-        mount -t overlay -o lowerdir=/etc,upperdir=etc,workdir=work overlay /etc
+        # In a container, the temporary folder is an overlay, which cannot hold another's changes.
+        mount -t tmpfs none changes; mkdir changes/etc changes/work
+        mount -t overlay -o lowerdir=/etc,upperdir=changes/etc,workdir=changes/work overlay /etc
         mkdir -p /etc/tocsin
         for folder in /run /etc/tocsin; do mount -t tmpfs -o mode=755 none $folder; done
         mount --bind bin /usr/local/bin
