@@ -33,11 +33,11 @@ jobs:
       image: python:${{ matrix.python }}-bookworm
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
         with:
           fetch-depth: 0  # the upgrade tests run the code of the previous release
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           init-shell: none
       - run: make "$MAKE_TARGET" PYTHON=/usr/local/bin/python3

@@ -79,3 +79,24 @@ def test_every_push_builds_both_images_and_runs_the_first_job_on_macos():
 def test_the_fast_and_the_slow_tests_are_parallel_jobs():
     matrix = WORKFLOWS["test"]["jobs"]["test"]["strategy"]["matrix"]
     assert '["test", "test-slow"]' in matrix["target"]
+
+
+FIRST_ON_NODE_24 = {
+    "actions/checkout": 5,
+    "actions/download-artifact": 7,
+    "actions/setup-python": 6,
+    "actions/upload-artifact": 6,
+    "astral-sh/setup-uv": 7,
+    "azure/setup-helm": 5,
+    "mamba-org/setup-micromamba": 3,
+}
+"""The first major version of each JavaScript action that declares `node24`."""
+
+
+def test_every_javascript_action_is_made_for_node_js_24():
+    """GitHub's runners no longer have Node.js 20, and actionlint does not check for it."""
+    jobs = [job for workflow in WORKFLOWS.values() for job in workflow["jobs"].values()]
+    used = {step["uses"] for job in jobs for step in job.get("steps", []) if "uses" in step}
+    used.remove("pypa/gh-action-pypi-publish@release/v1")  # It runs in a container.
+    for action, _, major in (reference.partition("@v") for reference in used):
+        assert int(major) >= FIRST_ON_NODE_24[action], action
