@@ -3,6 +3,8 @@
 import os
 import re
 import sys
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager, redirect_stderr, suppress
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -56,7 +58,7 @@ class BuildUi(BuildHookInterface):  # type: ignore[type-arg,misc]  # hatchling i
     """Builds the pages first, unless an archive brings them along or it is an editable install."""
 
     def dependencies(self) -> list[str]:
-        """Ask for Node.js where pages are to be built and the machine has none."""
+        """Ask for Node.js where pages are to be built and the machine has none that works."""
         tools = _tools()
         if tools is None or tools.is_built() or tools.npm_of_machine() is not None:
             return []
@@ -77,11 +79,23 @@ class BuildUi(BuildHookInterface):  # type: ignore[type-arg,misc]  # hatchling i
                 )
             return
         try:
-            tools.build()
+            with _printing_to_terminal():
+                tools.build()
         except tools.Unable as error:
             raise RuntimeError(
                 f"the web UI cannot be built: {error}; TOCSIN_WITHOUT_UI=1 builds without it"
             ) from error
+
+
+@contextmanager
+def _printing_to_terminal() -> Iterator[None]:
+    """Show progress on the user's terminal, if there is one, because pip hides a build's output."""
+    with ExitStack() as stack:
+        with suppress(OSError):
+            terminal = stack.enter_context(os.fdopen(os.open("/dev/tty", os.O_WRONLY), "w"))
+            terminal.write("\n")  # The installer has left its own line unfinished.
+            stack.enter_context(redirect_stderr(terminal))
+        yield
 
 
 def _manual() -> dict[str, str]:

@@ -1,9 +1,10 @@
-"""Installation from the archives and from the repository, without a recent Node.js."""
+"""Installation from the archives and from the repository, without a suitable Node.js."""
 
 import json
 import os
 import re
 import shutil
+import subprocess
 import sys
 import tarfile
 import zipfile
@@ -11,6 +12,7 @@ from pathlib import Path
 from urllib.parse import urljoin
 
 import pytest
+from tools.ui import PINNED_NODE
 
 from tests.support.installing import UV, run
 from tests.support.process import INSTALLER_ENVIRONMENT, Tocsin
@@ -22,12 +24,21 @@ PAGE = "made by Node.js "
 
 @pytest.fixture
 def old_node(tmp_path: Path) -> dict[str, str]:
-    """The environment of a machine whose Node.js is too old to build with."""
+    """The environment of a machine whose Node.js is one that the bundler does not support."""
     programs = tmp_path / "programs"
     programs.mkdir()
-    (programs / "node").write_text("#!/bin/sh\necho v12.22.9\n")
+    (programs / "node").write_text("#!/bin/sh\necho v22.11.0\n")
     (programs / "node").chmod(0o755)
     return INSTALLER_ENVIRONMENT | {"PATH": f"{programs}{os.pathsep}{os.environ['PATH']}"}
+
+
+def run_in_terminal(*command: str, env: dict[str, str]) -> str:
+    """Run a command in a terminal of its own, and return what that shows."""
+    program = "import pty, sys; sys.exit(pty.spawn(sys.argv[1:]) != 0)"
+    spawn = [sys.executable, "-c", program, *command]
+    ended = subprocess.run(spawn, env=env, input="", capture_output=True, text=True, check=False)
+    assert ended.returncode == 0, ended.stdout
+    return ended.stdout
 
 
 class Installed(Tocsin):
@@ -140,6 +151,7 @@ def test_the_repository_is_installed_with_the_node_js_that_it_asks_for(
     pages = {
         "name": "ui",
         "version": "1.0.0",
+        "engines": json.loads((ROOT / "ui/package.json").read_text())["engines"],
         "dependencies": {"maker": "file:maker"},
         "scripts": {"build": "node --eval 'require(\"maker\")'"},
     }
@@ -161,11 +173,11 @@ def test_the_repository_is_installed_with_the_node_js_that_it_asks_for(
     run("git", *author, "commit", "--quiet", "--message", "All", cwd=repository)
 
     installed = tmp_path / "installed"
-    run(
+    shown = run_in_terminal(
         *(UV, "pip", "install", "--quiet", "--python", sys.executable, "--no-deps"),
         *("--target", str(installed), f"git+{repository.as_uri()}"),
-        cwd=tmp_path,
         env=old_node,
     )
+    assert "Building the web UI" in shown, "installers hide what a build prints"
     page = (installed / "tocsin/ui/static/index.html").read_text()
-    assert page.startswith(f"{PAGE}v")
+    assert page == f"{PAGE}v{PINNED_NODE}"

@@ -118,3 +118,8 @@ def test_embedding_a_node_on_windows_names_wsl(monkeypatch) -> None:
     monkeypatch.setattr(sys, "platform", "win32")
     with pytest.raises(ImportError, match="WSL"):
         from tocsin import Node  # noqa: F401
+
+
+def test_the_readme_names_the_package_that_make_needs_on_ubuntu() -> None:
+    [package] = re.findall(r"Ubuntu: apt install ([\w-]+)", (ROOT / "Makefile").read_text())
+    assert package in (ROOT / "README.md").read_text().partition("$ make run")[0]
