@@ -1,11 +1,12 @@
-"""Ask whether what the lock file names has known weaknesses.
+"""Ask whether what the lock files name has known weaknesses.
 
     python tools/audit.py --uv UV            fail where it has; say so where nobody could be asked
     python tools/audit.py --uv UV --strict   fail in both cases, and ask again in any
 
 `pip-audit` asks PyPI. Where it gets no answer about a package, as from a mirror of PyPI that has
 none to give, it passes all the same and says that there are no weaknesses; here that is told apart.
-What was answered is kept for a day in ``.venv``, unless the lock file changes; that nobody answered
+`npm audit` asks the npm registry about the packages that the web UI ships.
+What was answered is kept for a day in ``.venv``, unless a lock file changes; that nobody answered
 for an hour.
 """
 
@@ -16,21 +17,25 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+import ui
+
 ROOT = Path(__file__).resolve().parent.parent
-LOCK = ROOT / "uv.lock"
+LOCKS = (ROOT / "uv.lock", ui.UI / "package-lock.json")
 STAMP = ROOT / ".venv/.audited.json"
 
 PIP_AUDIT = "pip-audit==2.10.1"
 PATIENCE = 120
-"""Seconds that the whole of it may take."""
+"""Seconds that each program may take."""
 
 HOUR = 3_600
 DAY = 24 * HOUR
+
+WORST_FIRST = ("weak", "unasked", "partly", "clean")
 
 
 @dataclass(frozen=True)
@@ -82,9 +87,49 @@ def judge(output: str, errors: str) -> Verdict:
     return Verdict("clean", f"weaknesses: none known of {len(found)} packages")
 
 
+def judge_npm(output: str, errors: str) -> Verdict:
+    """The verdict, by what `npm audit` wrote as JSON, or else by its errors."""
+    try:
+        report = json.loads(output)
+        if "message" in report:
+            raise ValueError(report["message"])
+        found, count = report["vulnerabilities"], report["metadata"]["dependencies"]["prod"]
+    except (ValueError, KeyError, TypeError) as error:
+        reason = str(error) if output.strip() else " ".join(errors.split())
+        return Verdict("unasked", f"weaknesses: NOT ASKED FOR, npm audit: {reason[:300]}")
+    # A package that is weak only through another one names that, instead of an advisory.
+    weak = [
+        f"{name} {advisory['range']}: {advisory['title']}, {advisory['url']}"
+        for name, package in found.items()
+        for advisory in package["via"]
+        if isinstance(advisory, dict)
+    ]
+    if found:
+        return Verdict("weak", "known weaknesses of npm packages:\n  " + "\n  ".join(weak))
+    return Verdict("clean", f"weaknesses: none known of {count} npm packages")
+
+
 def ask(uv: str) -> Verdict:
-    """Ask PyPI about each package of the lock file that a user gets."""
-    export = ("export", "--frozen", "--quiet", "--no-dev", "--no-emit-project")
+    """Ask about the Python and the npm packages; the worse verdict decides."""
+    verdicts = ask_pypi(uv), ask_npm()
+    state = min((verdict.state for verdict in verdicts), key=WORST_FIRST.index)
+    return Verdict(state, "\n".join(verdict.text for verdict in verdicts))
+
+
+def ask_npm() -> Verdict:
+    """Ask the npm registry about each package that is built into the web UI."""
+    try:
+        npm, environment = ui.find_npm()
+        options = ("--json", "--package-lock-only", "--omit=dev", "--fetch-timeout=10000")
+        asked = _run(*npm, "audit", *options, "--fetch-retries=0", cwd=ui.UI, env=environment)
+    except (OSError, subprocess.TimeoutExpired, ui.Unable) as error:
+        return judge_npm("", str(error))
+    return judge_npm(asked.stdout, asked.stderr)
+
+
+def ask_pypi(uv: str) -> Verdict:
+    """Ask PyPI about each package of the lock file that a user can get, with any extra."""
+    export = ("export", "--frozen", "--quiet", "--no-dev", "--all-extras", "--no-emit-project")
     try:
         locked = _run(uv, *export, "--format", "requirements-txt")
         if locked.returncode != 0:
@@ -125,7 +170,8 @@ def main(arguments: Sequence[str]) -> int:
     parser.add_argument("--uv", required=True)
     parser.add_argument("--strict", action="store_true")
     given = parser.parse_args(arguments)
-    lock, now = hashlib.sha256(LOCK.read_bytes()).hexdigest(), time.time()
+    lock = hashlib.sha256(b"".join(path.read_bytes() for path in LOCKS)).hexdigest()
+    now = time.time()
     verdict = None if given.strict else known(STAMP, lock, now)
     if verdict is None:
         verdict = ask(given.uv)
@@ -134,9 +180,11 @@ def main(arguments: Sequence[str]) -> int:
     return verdict.code(strict=given.strict)
 
 
-def _run(*command: str) -> "subprocess.CompletedProcess[str]":
+def _run(
+    *command: str, cwd: Path = ROOT, env: Mapping[str, str] | None = None
+) -> "subprocess.CompletedProcess[str]":
     return subprocess.run(
-        command, capture_output=True, text=True, cwd=ROOT, timeout=PATIENCE, check=False
+        command, capture_output=True, text=True, cwd=cwd, env=env, timeout=PATIENCE, check=False
     )
 
 

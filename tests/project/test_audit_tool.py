@@ -2,6 +2,7 @@
 
 import importlib.util
 import json
+import os
 import sys
 from pathlib import Path
 from types import ModuleType
@@ -20,10 +21,15 @@ WEAK = {
     ],
 }
 UNKNOWN = {"name": "own", "skip_reason": "Dependency not found on PyPI and could not be audited"}
+NPM_FINE = {"vulnerabilities": {}, "metadata": {"dependencies": {"prod": 40}}}
+ADVISORY = {"title": "Stack overflow", "url": "https://advisories.example/1", "range": "<2.8.3"}
+NPM_WEAK = NPM_FINE | {"vulnerabilities": {"yaml": {"via": [ADVISORY]}, "app": {"via": ["yaml"]}}}
+NPM_REFUSED = {"message": "405 Method Not Allowed", "error": {"summary": "", "detail": ""}}
 
 
 @pytest.fixture
 def tool(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
+    monkeypatch.syspath_prepend(ROOT / "tools")
     spec = importlib.util.spec_from_file_location("audit_tool", ROOT / "tools" / "audit.py")
     assert spec is not None
     assert spec.loader is not None
@@ -31,7 +37,13 @@ def tool(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> ModuleType:
     monkeypatch.setitem(sys.modules, "audit_tool", module)
     spec.loader.exec_module(module)
     monkeypatch.setattr(module, "STAMP", tmp_path / "stamp.json")
+    npm_says(module, monkeypatch, NPM_FINE)
     return module
+
+
+def npm_says(tool: ModuleType, monkeypatch: pytest.MonkeyPatch, report: object) -> None:
+    command = ["sh", "-c", 'echo "$0"', json.dumps(report)]
+    monkeypatch.setattr(tool.ui, "find_npm", lambda: (command, os.environ))
 
 
 def output(*packages: Any) -> str:
@@ -79,7 +91,7 @@ class Uv:
     def says(self, *packages: Any) -> None:
         answer = output(*packages)
         self.path.write_text(
-            f"#!/bin/sh\n[ $1 = export ] && echo 'idna==3.15' && exit 0\n"
+            f"#!/bin/sh\n[ $1 = export ] && echo $* > $0.export && echo 'idna==3.15' && exit 0\n"
             f"echo once >> {self.asked}\necho '{answer}'\n"
         )
         self.path.chmod(0o755)
@@ -114,9 +126,9 @@ def test_the_audit_runs_once_a_day_and_for_each_lock_file(
     uv.says(FINE)
     assert tool.main(run) == 0
     assert uv.count == 6
-    other = tmp_path / "uv.lock"
+    other = tmp_path / "package-lock.json"
     other.write_text("other")
-    monkeypatch.setattr(tool, "LOCK", other)
+    monkeypatch.setattr(tool, "LOCKS", (tool.LOCKS[0], other))
     uv.says(WEAK)
     assert tool.main(run) == 1
 
@@ -124,3 +136,29 @@ def test_the_audit_runs_once_a_day_and_for_each_lock_file(
 def test_missing_uv_fails_only_in_strict_mode(tool: ModuleType, tmp_path: Path) -> None:
     assert tool.main(["--uv", str(tmp_path / "none")]) == 0
     assert tool.main(["--uv", str(tmp_path / "none"), "--strict"]) == 1
+
+
+def test_the_extras_are_audited(tool: ModuleType, tmp_path: Path) -> None:
+    assert tool.main(["--uv", str(Uv(tmp_path).path), "--strict"]) == 0
+    assert "--all-extras" in (tmp_path / "uv.export").read_text().split()
+
+
+@pytest.mark.parametrize(
+    ("python", "report", "codes", "said"),
+    [
+        (FINE, NPM_FINE, [0, 0], "none known of 40 npm packages"),
+        (FINE, NPM_WEAK, [1, 1], "yaml <2.8.3: Stack overflow, https://advisories.example/1"),
+        (UNKNOWN, NPM_WEAK, [1, 1], "yaml"),
+        (FINE, NPM_REFUSED, [0, 1], "NOT ASKED FOR, npm audit: 405"),
+        (FINE, [], [0, 1], "NOT ASKED FOR, npm audit"),
+        (WEAK, NPM_REFUSED, [1, 1], "jinja2"),
+    ],
+)
+def test_the_npm_packages_are_audited_and_the_worse_verdict_decides(
+    tool, tmp_path, monkeypatch, capsys, python, report, codes, said
+):
+    uv = Uv(tmp_path)
+    uv.says(python)
+    npm_says(tool, monkeypatch, report)
+    assert [tool.main(["--uv", str(uv.path), *strict]) for strict in ([], ["--strict"])] == codes
+    assert said in capsys.readouterr().out
