@@ -9,6 +9,7 @@ from pathlib import Path
 
 import pytest
 from packaging.requirements import Requirement
+from packaging.specifiers import SpecifierSet
 
 ROOT = Path(__file__).parents[2]
 
@@ -16,7 +17,7 @@ ROOT = Path(__file__).parents[2]
 DJANGO_MIDDLEWARE = ROOT / "src/tocsin/client/django.py"
 
 # Likewise, `watch` loads an adapter only for the library whose object it was given.
-ADAPTED = {"celery", "redbeat", "apscheduler"}
+ADAPTED = {"celery", "redbeat", "apscheduler", "django", "django_apscheduler"}
 
 
 def declared_modules(pyproject: Path) -> set[str]:
@@ -56,3 +57,19 @@ def test_every_imported_package_is_declared(pyproject: str, source: str) -> None
         and declared.isdisjoint(names)
     }
     assert undeclared == {}
+
+
+def allowed_versions(pyproject: str, name: str) -> SpecifierSet:
+    declared = tomllib.loads((ROOT / pyproject).read_text())["project"]["dependencies"]
+    return next(needed.specifier for needed in map(Requirement, declared) if needed.name == name)
+
+
+@pytest.mark.parametrize("pyproject", ["pyproject.toml", "client/pyproject.toml"])
+def test_httpx_1_which_has_another_api_is_excluded(pyproject: str) -> None:
+    allowed = allowed_versions(pyproject, "httpx")
+    assert [*allowed.filter(["0.28.1", "1.0.dev3", "1.0"], prereleases=True)] == ["0.28.1"]
+
+
+def test_the_redis_library_may_be_one_that_arq_accepts() -> None:
+    """The embedded scheduler shares its environment with the application. arq needs redis<6."""
+    assert "5.2.1" in allowed_versions("pyproject.toml", "redis")

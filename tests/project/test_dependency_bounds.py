@@ -29,6 +29,7 @@ LIBRARY_TESTS = {
     "psycopg": "postgres/test_arrays.py",
     "python-hcl2": "cli/test_import_terraform.py",
     "redis": "postgres/test_redis_sentinel.py",
+    "redis, whose old versions check no host name": "security/test_tls_trust.py",
     "sqlalchemy": "unit/store/sqlite/test_query_plans.py",
     "typer": "unit/cli/test_serve.py",
     "tzlocal": "unit/domain/schedule/test_parsing.py",

@@ -106,7 +106,7 @@ async def rabbitmq(port, ca):
 async def redis(port, ca, url="rediss://{}"):
     pool = make_pool(url.format(f"{HOST}:{port}"), connect_timeout=60, read_timeout=60)
     async with aclosing(pool):
-        await pool.get_connection()
+        await pool.make_connection().connect()
 
 
 async def sentinel(port, ca):

@@ -3,6 +3,7 @@
 # redis-py's Sentinel classes have no annotations.
 # mypy: allow-untyped-calls
 
+import ssl
 from collections.abc import Mapping
 from typing import Any
 
@@ -38,6 +39,7 @@ def make_pool(url: str, *, connect_timeout: float, read_timeout: float | None) -
         "socket_connect_timeout": timeout,
         "socket_timeout": timeout,
         "retry": None,
+        "ssl_check_hostname": True,  # A client of redis-py 5 would pass False to its connections.
         **{name: value for name, value in options.items() if name.startswith("ssl")},
     }
     sentinel = Sentinel(parsed.sentinels, sentinel_kwargs=sentinel_options)
@@ -57,19 +59,26 @@ def _with_own_tls(pool: ConnectionPool) -> ConnectionPool:
 class _TlsConnection(SSLConnection):
     """Applies the URL's ``ssl_…`` options to Tocsin's TLS context; redis-py accepts no context."""
 
+    def __init__(self, *, ssl_check_hostname: bool = True, **options: Any) -> None:
+        # By default, redis-py 5 would accept a certificate that was issued for another host.
+        super().__init__(ssl_check_hostname=ssl_check_hostname, **options)
+
     def _connection_arguments(self) -> Mapping[str, Any]:
         given = self.ssl_context
         if given.context is None:
+            # Older versions of redis-py lack the options that are read with getattr.
+            folder, password = getattr(given, "ca_path", None), getattr(given, "password", None)
             context = create_context(
-                ca_file=given.ca_certs, ca_folder=given.ca_path, ca_data=given.ca_data, system=True
+                ca_file=given.ca_certs, ca_folder=folder, ca_data=given.ca_data, system=True
             )
-            context.check_hostname, context.verify_mode = given.check_hostname, given.cert_reqs
-            for flag in given.include_verify_flags or ():
+            context.check_hostname = given.check_hostname and given.cert_reqs != ssl.CERT_NONE
+            context.verify_mode = given.cert_reqs
+            for flag in getattr(given, "include_verify_flags", None) or ():
                 context.verify_flags |= flag
-            for flag in given.exclude_verify_flags or ():
+            for flag in getattr(given, "exclude_verify_flags", None) or ():
                 context.verify_flags &= ~flag
             if given.certfile:
-                context.load_cert_chain(given.certfile, given.keyfile, given.password)
+                context.load_cert_chain(given.certfile, given.keyfile, password)
             if given.min_version:
                 context.minimum_version = given.min_version
             if given.ciphers:
@@ -96,7 +105,9 @@ class _SentinelPool(SentinelConnectionPool):
                 message = message.replace(str(client), address)
             raise MasterNotFoundError(message) from None
 
-    async def aclose(self) -> None:
-        await super().aclose()
-        for client in self.sentinel_manager.sentinels:
-            await client.aclose()
+    async def disconnect(self, inuse_connections: bool = True) -> None:
+        # Before redis-py 8.1, a client that closes calls only this method, and not `aclose`.
+        await super().disconnect(inuse_connections)
+        if inuse_connections:
+            for client in self.sentinel_manager.sentinels:
+                await client.aclose()
