@@ -7,8 +7,10 @@ import base64
 import json
 import re
 import shlex
+import shutil
 import subprocess
 import tomllib
+from pathlib import Path
 from typing import Any
 
 import kubernetes_validate  # type: ignore[import-untyped]
@@ -301,10 +303,21 @@ def test_every_value_has_a_default_and_a_schema() -> None:
 
     schema = json.loads((CHART / "values.schema.json").read_text(encoding="utf-8"))
     described = names(schema)
-    del described["global"]
+    del described["global"], described["enabled"]  # Only a parent chart sets these.
     defaults = yaml.safe_load((CHART / "values.yaml").read_text(encoding="utf-8"))
     assert known(defaults, described) == described
     assert helm("lint", "--strict", str(CHART), values=ALL).returncode == 0
+
+
+@pytest.mark.parametrize("enabled", [True, False])
+def test_a_parent_chart_can_switch_it_on_and_off(tmp_path: Path, enabled: bool) -> None:
+    shutil.copytree(CHART, tmp_path / "charts/tocsin")
+    dependency = {"name": "tocsin", "version": "*", "condition": "tocsin.enabled"}
+    parent = {"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [dependency]}
+    (tmp_path / "Chart.yaml").write_text(json.dumps(parent))
+    ended = helm("template", "shop", str(tmp_path), values={"tocsin": LEAST | {"enabled": enabled}})
+    assert ended.returncode == 0, ended.stderr
+    assert ("kind: Deployment" in ended.stdout) is enabled
 
 
 def version() -> str:
