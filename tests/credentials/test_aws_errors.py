@@ -13,7 +13,7 @@ from botocore.endpoint_provider import EndpointProvider
 from botocore.exceptions import EndpointResolutionError
 from botocore.retries.standard import ThrottledRetryableChecker, TransientRetryableChecker
 
-from tests.credentials.conftest import save, secret
+from tests.credentials.conftest import LATER, save, secret
 from tests.queues.jobs import definition, error_kinds, run
 from tests.support.process import wait_until
 from tests.support.service import Answer, answering
@@ -208,3 +208,10 @@ def test_the_scope_of_every_service_host_is_the_one_that_botocore_signs_for():
     credential = Credential(type="aws", origins=())
     assert len(expected) > 350
     assert {url: credential.aws_scope(url) for url in expected} == expected
+
+
+def test_a_public_function_url_gets_the_timeout_of_lambda(node):
+    target = {"url": "https://abc123.lambda-url.eu-west-1.on.aws/"}
+    job = {"schedule": LATER, "target": target}
+    jobs = node.post("/jobs", job), *node.post("/jobs:batch", {"jobs": [job] * 2})["items"]
+    assert {node.get(f"/jobs/{job['id']}")["target"]["timeout"] for job in jobs} == {"15m30s"}

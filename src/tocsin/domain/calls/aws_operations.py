@@ -14,6 +14,9 @@ _MARGIN: Millis = 30 * SECOND
 """For a cold start, and for AWS to report its own timeout."""
 
 _INVOKE = re.compile(r"/2015-03-31/functions/[^/]{1,1000}/invocations")
+_FUNCTION_URL = re.compile(
+    r"https://[a-z0-9]{1,63}\.lambda-url\.[a-z0-9-]{1,63}\.on\.aws\.?(?:[:/?#]|$)", re.IGNORECASE
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -96,8 +99,17 @@ _OPERATIONS = {
 }
 
 
-def find_operation(url: str, headers: Iterable[tuple[str, str]]) -> Operation | None:
-    """Return the operation that a request calls. Any host may be a private endpoint of AWS."""
+def find_operation(
+    url: str, headers: Iterable[tuple[str, str]], *, has_credential: bool
+) -> Operation | None:
+    """Return the operation that a request calls.
+
+    With a credential, any host may be a private endpoint of AWS. A function URL may be public.
+    """
+    if _FUNCTION_URL.match(url):  # It has no asynchronous invocation.
+        return _OPERATIONS["Invoke.RequestResponse"]
+    if not has_credential:
+        return None
     named = {name.lower(): value for name, value in headers}
     if _INVOKE.search(url):
         return _OPERATIONS.get(f"Invoke.{named.get('x-amz-invocation-type', 'RequestResponse')}")

@@ -221,7 +221,7 @@ class HttpTarget(Target, frozen=True, kw_only=True):
     @property
     def aws_operation(self) -> Operation | None:
         """The operation that it calls, if AWS has rules of its own for that."""
-        return None if self.credential is None else find_operation(self.url, self.headers)
+        return find_operation(self.url, self.headers, has_credential=self.credential is not None)
 
     @property
     def reads_whole_response(self) -> bool:

@@ -194,7 +194,7 @@ class BulkJobParser:
                 raise InvalidInput(problems)
             found = _store_in_cache(self._parts.targets, key, (target, target.to_json()))
         target = replace(found[0], **own)
-        if "credential" in data and data.get("timeout") is None and isinstance(target, HttpTarget):
+        if data.get("timeout") is None and isinstance(target, HttpTarget) and target.aws_operation:
             target = target.with_default_timeout(self._defaults.timeout)  # It depends on the URL.
             return target, target.to_json()
         return target, found[1] | own

@@ -46,3 +46,22 @@ def test_an_operations_own_rules_follow_the_jobs_retry_policy(
 def test_an_authorization_header_among_others_needs_a_tls_credential():
     own = replace(ECS, headers=(*ECS.headers, ("Authorization", "Bearer 1")))
     assert (ECS.credential_use().type, own.credential_use().type) == (None, "tls")
+
+
+@pytest.mark.parametrize("credential", ["aws", None])
+@pytest.mark.parametrize(
+    ("url", "is_function"),
+    [
+        ("https://abc123.lambda-url.eu-west-1.on.aws/", True),
+        ("https://ABC123.Lambda-URL.eu-west-1.on.aws:443?day={{ fire_date }}", True),
+        ("https://abc123.lambda-url.eu-west-1.on.aws.example.com/", False),
+        ("https://example.com/abc123.lambda-url.eu-west-1.on.aws/", False),
+    ],
+)
+def test_a_function_url_has_the_time_limit_of_lambda(url, is_function, credential):
+    # A function URL always waits for the function, whatever this header says.
+    headers = (("X-Amz-Invocation-Type", "Event"),)
+    target = HttpTarget(url=url, headers=headers, credential=credential)
+    assert target.with_default_timeout(30_000).timeout == (930_000 if is_function else 30_000)
+    timed_out = attempt(error_kind=ErrorKind.TIMEOUT, details={"error_code": STILL_RUNNING})
+    assert target.is_retryable(timed_out, RetryPolicy()) is not is_function
