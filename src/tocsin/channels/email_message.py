@@ -42,13 +42,8 @@ def parse_address(text: str) -> Address:
         domain = idna.encode(domain, uts46=True).decode("ascii")
     except idna.IDNAError:
         raise ValueError(f"{text[:100]!r} {expected}: its domain is invalid") from None
-    return Address(_truncate_name((match["name"] or "").strip().strip('"')), local, domain)
-
-
-def _truncate_name(name: str) -> str:
-    while len(name.encode()) > _NAME_BYTES:
-        name = texts.truncate(name, texts.utf16_length(name) - 1)
-    return name
+    name = (match["name"] or "").strip().strip('"')
+    return Address(texts.truncate_bytes(name, _NAME_BYTES), local, domain)
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)

@@ -9,6 +9,7 @@ from tocsin.channels.settings import Setting, SettingType, SettingValues, valida
 from tocsin.delivery.http.message import HttpOutcome, HttpRequest
 from tocsin.domain.alerts.notification import Notification
 from tocsin.domain.errors import FieldProblem
+from tocsin.domain.formats import Feature
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.engine.notifier_port import NotificationError
@@ -82,6 +83,16 @@ class ChannelKind:
     def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
         """Return an error for each channel setting that is unknown, missing or invalid."""
         return validate_settings(self.settings, settings)
+
+    def validate_change(
+        self, _settings: Mapping[str, Json], _stored: Mapping[str, Json], /
+    ) -> list[FieldProblem]:
+        """Return the errors that only prevent saving, because stored channels may have them."""
+        return []
+
+    def features(self, _settings: Mapping[str, Json], /) -> list[Feature]:
+        """List the features inside the settings' texts, which ``FEATURES`` cannot detect."""
+        return []
 
     async def probe(
         self, settings: Mapping[str, Json], _transport: Transport, connect: ConnectionProbe

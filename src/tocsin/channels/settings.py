@@ -13,13 +13,16 @@ from tocsin.domain.calls.placeholders import SECRET_REFERENCE
 from tocsin.domain.errors import FieldProblem
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.secrets.credential_patterns import mask_credentials
-from tocsin.services.alerts.channel_secrets import FilledText
+from tocsin.services.alerts.channel_secrets import as_written
 
 MAX_LENGTH: Final = 2_000
 """Maximum length of a text value."""
 MAX_TEMPLATE: Final = 10_000
 MAX_ENTRIES: Final = 50
 """Maximum number of entries in a list or object."""
+
+NAME_IN_BRACES: Final = re.compile(r"\{\{ {0,9}([A-Za-z_]{1,20}) {0,9}\}\}")
+"""Matches what is meant as a placeholder, known or not. Other braces may be part of a token."""
 
 _CONTROL = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff]")
 _HEADER = re.compile(r"[!#$%&'*+.^_`|~0-9A-Za-z-]{1,100}")
@@ -172,7 +175,9 @@ def _find_secrets_in_url(url: str) -> list[str]:
 
     These are values of parameters with credential-like names, and parts that are not plain words.
     """
-    url = _MICROSOFT_TENANT.sub("", SECRET_REFERENCE.sub("", url))
+    if origin := SECRET_REFERENCE.match(url):
+        url = f"https://host{url[origin.end() :]}"
+    url = _MICROSOFT_TENANT.sub("", NAME_IN_BRACES.sub("/", SECRET_REFERENCE.sub("", url)))
     parts, unmasked = (re.split("[/?&=#]", text)[3:] for text in (url, mask_credentials(url)))
     return [
         part
@@ -202,9 +207,8 @@ class SettingValues:
     def template(self, name: str) -> tuple[str, Mapping[str, str]]:
         """Return a template as it was written, and the values of its secrets."""
         value = self._values[name]
-        if isinstance(value, FilledText):
-            return value.written.strip(), value.secrets
-        return self.text(name), {}
+        written, secrets = as_written(value if isinstance(value, str) else "")
+        return written.strip(), secrets
 
     def secret_url_names(self) -> frozenset[str]:
         """Return the names of the URL settings whose values may contain a token."""

@@ -122,6 +122,15 @@ def truncate(text: str, length: int) -> str:
     return f"{text[:end].rstrip()}…"
 
 
+def truncate_bytes(text: str, size: int) -> str:
+    """Truncate a text like ``truncate``, to ``size`` bytes of UTF-8."""
+    encoded = text.encode()
+    if len(encoded) <= size:
+        return text
+    fitting = encoded[: size - len("…".encode())].decode(errors="ignore")
+    return truncate(text, min(utf16_length(fitting) + 1, utf16_length(text) - 1))
+
+
 def truncate_start(text: str, length: int) -> str:
     """Cut off the start of a text to fit ``length`` UTF-16 units, preferably at a line break."""
     if utf16_length(text) <= length:

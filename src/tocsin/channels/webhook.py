@@ -1,6 +1,6 @@
 """The webhook channel: a request per notification, signed according to Standard Webhooks."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Final
 
 from tocsin.channels.json_client import JsonClient, encode_json
@@ -8,17 +8,28 @@ from tocsin.channels.links import execution_url
 from tocsin.channels.port import ChannelKind, Transport
 from tocsin.channels.settings import Setting, SettingType, SettingValues
 from tocsin.channels.texts import format_headline, mask_credentials_cached
-from tocsin.channels.webhook_template import event_type, find_template_error, render_template
+from tocsin.channels.webhook_template import (
+    LineTemplate,
+    event_type,
+    find_template_error,
+    render_template,
+)
 from tocsin.delivery.signing import HEADER
 from tocsin.domain.alerts.incident import Incident, Subject
 from tocsin.domain.alerts.notification import Notification, NotificationType
+from tocsin.domain.calls.placeholders import SECRET_REFERENCE, find_origin_error
 from tocsin.domain.errors import FieldProblem
+from tocsin.domain.formats import Feature
 from tocsin.domain.instant import format_instant, format_optional
 from tocsin.domain.jobs.model import Json
+from tocsin.services.alerts.channel_secrets import as_written, without_references
 
 MAX_SUBJECTS: Final = 100
 
 _RESERVED_HEADERS = ("webhook-id", "webhook-timestamp", HEADER)
+_FIXED_HEADERS = ("host", "content-type")
+"""They take no placeholders, because they choose the receiver and the escaping of the body."""
+_PUNCTUATION = " ,.:;-/()[]"
 _CUSTOM = "Custom request"
 
 
@@ -26,16 +37,19 @@ class WebhookChannel:
     """Posts notifications to one URL."""
 
     def __init__(self, values: SettingValues, transport: Transport) -> None:
-        self._url = values.text("url")
-        self._headers = values.headers("headers")
+        self._url = LineTemplate(*values.template("url"))
+        self._headers = [
+            (name, _parse_header(name, value)) for name, value in values.headers("headers")
+        ]
         self._method = values.text("method")
         self._content_type = _content_type(values)
         self._template, self._secrets = values.template("body")
+        self._is_custom = bool(self._template or any(_list_placeholders(values)))
         self._sign = transport.sign
         self._client = JsonClient(
             "the webhook",
             transport,
-            secrets=[*(value for _, value in self._headers), *values.url_secrets()],
+            secrets=[*_list_header_texts(values), *values.url_secrets()],
             advice={
                 401: "set the headers that it requires",
                 403: "set the headers that it requires",
@@ -46,23 +60,29 @@ class WebhookChannel:
         )
 
     async def notify(self, notice: Notification) -> None:
-        """Send a notification. Without a template, that includes the updates that others skip."""
+        """Send a notification. Only the default request is sent for minor updates too."""
+        is_minor = notice.quiet and notice.notification_type is NotificationType.CHANGED
+        if is_minor and self._is_custom:
+            return
         if self._template:
-            if notice.quiet and notice.notification_type is NotificationType.CHANGED:
-                return
             body = render_template(self._template, self._content_type, self._secrets, notice)
         else:
             body = b"" if self._method == "GET" else encode_json(build_payload(notice))
         headers = [
             ("Content-Type", self._content_type),
-            *(header for header in self._headers if header[0].lower() != "content-type"),
+            *(
+                (name, value.render_header(notice))
+                for name, value in self._headers
+                if name.lower() != "content-type"
+            ),
             ("webhook-id", notice.key),
             ("webhook-timestamp", str(notice.at // 1_000)),
         ]
         signature = self._sign(notice.key, notice.at, body)
         if signature is not None:
             headers.append((HEADER, signature))
-        await self._client.send(self._method, self._url, body, now=notice.at, headers=headers)
+        url = self._url.render_url(notice)
+        await self._client.send(self._method, url, body, now=notice.at, headers=headers)
 
 
 class Webhook(ChannelKind):
@@ -74,14 +94,15 @@ class Webhook(ChannelKind):
     settings = (
         Setting(
             name="url",
-            description="The URL that receives notifications.",
+            description="The URL that receives notifications. Its path and query may have "
+            "placeholders, such as {{ title }}.",
             form=SettingType.URL,
             required=True,
             example="https://hooks.example.com/tocsin",
         ),
         Setting(
             name="headers",
-            description="Additional headers, such as Authorization.",
+            description="Additional headers, such as Authorization. Values may have placeholders.",
             form=SettingType.HEADERS,
             secret=True,
             example='{"Authorization": "Bearer …"}',
@@ -121,6 +142,74 @@ class Webhook(ChannelKind):
         if not found and (error := _find_body_error(SettingValues(self.settings, settings))):
             found.append(FieldProblem(field="body", message=error))
         return found
+
+    def validate_change(
+        self, settings: Mapping[str, Json], stored: Mapping[str, Json]
+    ) -> list[FieldProblem]:
+        """Reject placeholders that would not be filled in, except in a text that is stored."""
+        values, before = (SettingValues(self.settings, given) for given in (settings, stored))
+        errors = [
+            ("headers", _find_header_error(name, value))
+            for name, value in values.headers("headers")
+            if (name, value) not in before.headers("headers")
+        ]
+        if values.text("url") != before.text("url"):
+            errors.append(("url", _find_url_error(values.text("url"))))
+        return [FieldProblem(field=field, message=error) for field, error in errors if error]
+
+    def features(self, settings: Mapping[str, Json]) -> list[Feature]:
+        """List the placeholders that a node of format 6 would send as text, or reject."""
+        values = SettingValues(self.settings, settings)
+        used = list(_list_placeholders(values))
+        if "notification_id" in LineTemplate(*values.template("body")).names:
+            used.append(("body", "notification_id"))
+        return [
+            Feature(7, "channel", f"settings.{field}={{{{ {name} }}}}")
+            for field, name in dict.fromkeys(used)
+        ]
+
+    def credential_names(self, settings: Mapping[str, Json]) -> frozenset[str]:
+        """Leave out the headers if they hold nothing but placeholders and references to secrets."""
+        names, values = super().credential_names(settings), SettingValues(self.settings, settings)
+        if any(field == "headers" for field, _ in _list_placeholders(values)) and not any(
+            without_references(["headers"], {"headers": text})
+            for text in _list_header_texts(values)
+        ):
+            return names - {"headers"}
+        return names
+
+
+def _parse_header(name: str, value: str) -> LineTemplate:
+    return LineTemplate(*as_written(value), is_fixed=name.lower() in _FIXED_HEADERS)
+
+
+def _list_placeholders(values: SettingValues) -> Iterator[tuple[str, str]]:
+    """Yield the setting and the name of each placeholder in the URL and the headers."""
+    yield from (("url", name) for name in LineTemplate(*values.template("url")).names)
+    for header in values.headers("headers"):
+        yield from (("headers", name) for name in _parse_header(*header).names)
+
+
+def _list_header_texts(values: SettingValues) -> list[str]:
+    """Return the parts of the headers' values that may be credentials: all but placeholders."""
+    parts = (text for header in values.headers("headers") for text in _parse_header(*header).texts)
+    # Masking the punctuation between placeholders would garble the receiver's error messages.
+    return [text.strip() for text in parts if text.strip(_PUNCTUATION)]
+
+
+def _find_url_error(url: str) -> str | None:
+    template = LineTemplate(url, {})
+    # If a secret holds the origin, `validate` finds a placeholder in it: no host has braces.
+    if template.names and not SECRET_REFERENCE.match(url):
+        return find_origin_error(template.texts[0], template.names[0]) or template.find_typo()
+    return template.find_typo()
+
+
+def _find_header_error(name: str, value: str) -> str | None:
+    template = LineTemplate(value, {})
+    if template.names and name.lower() in _FIXED_HEADERS:
+        return f"{name} cannot have a placeholder"
+    return template.find_typo()
 
 
 def _content_type(values: SettingValues) -> str:

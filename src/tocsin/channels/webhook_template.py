@@ -1,16 +1,24 @@
-"""The body template of a webhook channel, whose values are escaped for its content type."""
+"""The placeholders of a webhook channel, whose values are escaped for the URL, header or body."""
 
 import html
 import json
 import re
+from base64 import b64encode
 from collections.abc import Callable, Mapping
+from typing import Final
 from urllib.parse import quote_plus
 
 from tocsin.channels import texts
+from tocsin.channels.settings import NAME_IN_BRACES
 from tocsin.domain.alerts.notification import Notification, NotificationType
-from tocsin.domain.calls.placeholders import SECRET, SECRET_REFERENCE
+from tocsin.domain.calls.placeholders import SECRET, SECRET_REFERENCE, percent_encode
 from tocsin.domain.instant import format_instant
+from tocsin.services.alerts.channel_secrets import fill_secrets
 
+MAX_VALUE_BYTES: Final = 1_000
+"""The size of a value in a URL or header. Escaping may triple it; servers allow 8 kB a line."""
+
+_DOT_SEGMENT = re.compile(r"(?<![^/\\])\.\.?(?![^/\\])")
 _PLACEHOLDER = re.compile(r"\{\{([^{}]{0,200})\}\}")
 
 
@@ -44,7 +52,61 @@ _VALUES: Mapping[str, Callable[[Notification], object]] = {
     "incident_id": lambda notice: notice.incident.id,
     "number": lambda notice: notice.incident.number,
     "timestamp": lambda notice: format_instant(notice.at),
+    "notification_id": lambda notice: notice.key,
 }
+
+
+def _value(name: str, notice: Notification) -> str:
+    return texts.clean_lines(str(_VALUES[name](notice)))
+
+
+def _describe_unknown(name: str) -> str:
+    return f"has the unknown placeholder {name[:50]!r}; use {', '.join(_VALUES)} or secret.NAME"
+
+
+class LineTemplate:
+    """A URL or a header's value. Braces that are no known placeholder are plain text."""
+
+    def __init__(self, written: str, secrets: Mapping[str, str], *, is_fixed: bool = False) -> None:
+        """Split a text at its placeholders, unless it is fixed. No secret's value is searched."""
+        in_braces = () if is_fixed else _PLACEHOLDER.finditer(written)
+        known = [found for found in in_braces if found[1].strip() in _VALUES]
+        starts = [0, *(found.end() for found in known)]
+        ends = [*(found.start() for found in known), len(written)]
+        self.names = [found[1].strip() for found in known]
+        self.texts = [
+            fill_secrets(written[start:end], secrets)
+            for start, end in zip(starts, ends, strict=True)
+        ]
+        """The texts before, between and after the placeholders."""
+
+    def find_typo(self) -> str | None:
+        """Return an error if the text has something that is meant as a placeholder, but is none."""
+        unknown = (name for text in self.texts for name in NAME_IN_BRACES.findall(text))
+        return next(map(_describe_unknown, unknown), None)
+
+    def render_url(self, notice: Notification) -> str:
+        """Fill in a URL whose placeholders all follow its host and port."""
+        url = self.texts[0]
+        for name, text in zip(self.names, self.texts[1:], strict=True):
+            value = texts.truncate_bytes(_value(name, notice), MAX_VALUE_BYTES)
+            if "?" not in url:
+                # Servers resolve dot segments and drop empty ones, many after decoding the path.
+                value = _DOT_SEGMENT.sub("_", value) or "_"
+            url += percent_encode(value) + text
+        return url
+
+    def render_header(self, notice: Notification) -> str:
+        """Fill in a header's value, on one line. Values beyond ASCII make it an encoded word."""
+        values = [
+            texts.truncate_bytes(texts.one_line(_value(name, notice)), MAX_VALUE_BYTES)
+            for name in self.names
+        ]
+        line = "".join(text + value for text, value in zip(self.texts, [*values, ""], strict=True))
+        # A receiver would decode a value that only looks like an encoded word (RFC 2047) too.
+        if all(value.isascii() and "=?" not in value for value in values):
+            return line
+        return f"=?UTF-8?B?{b64encode(line.encode()).decode()}?="
 
 
 def _escape_json(text: str) -> str:
@@ -70,8 +132,7 @@ def find_template_error(template: str, content_type: str) -> str | None:
         return "needs a content type that is JSON, XML, HTML, a URL-encoded form or text/plain"
     for name in map(str.strip, _PLACEHOLDER.findall(SECRET_REFERENCE.sub("x", template))):
         if name not in _VALUES:
-            known = ", ".join(_VALUES)
-            return f"has the unknown placeholder {name[:50]!r}; use {known} or secret.NAME"
+            return _describe_unknown(name)
     # Outside a JSON string, "x" is invalid, and there a value could add fields.
     sample = _fill(template, lambda name: "1" if name == "number" else "x")
     if "{{" in sample:
@@ -93,7 +154,7 @@ def render_template(
     def value_of(name: str) -> str:
         if name.startswith(SECRET):
             return escape(secrets[name.removeprefix(SECRET)])
-        return escape(texts.clean_lines(str(_VALUES[name](notice))))
+        return escape(_value(name, notice))
 
     return _fill(template, value_of).encode("utf-8", "replace")
 

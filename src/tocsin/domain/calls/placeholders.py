@@ -110,12 +110,9 @@ class Template:
         template = cls.parse(text)
         if not template._names:
             return template
-        if _BEFORE_PATH.match(template._texts[0]) is None:
-            raise ValueError(
-                f"has {{{{ {template._names[0]} }}}} before its path; "
-                "scheme, host and port are fixed"
-            )
-        return cls(template._texts, template._names, _percent_encode)
+        if error := find_origin_error(template._texts[0], template._names[0]):
+            raise ValueError(error)
+        return cls(template._texts, template._names, percent_encode)
 
     @property
     def is_constant(self) -> bool:
@@ -231,7 +228,15 @@ def is_secret_name(name: str, placeholder: str = SECRET) -> bool:
     return placeholder.startswith(SECRET) and _SECRET_NAME.fullmatch(name) is not None
 
 
-def _percent_encode(value: str) -> str:
+def find_origin_error(before: str, name: str) -> str | None:
+    """Return an error if a placeholder that follows this start of a URL could change its origin."""
+    if _BEFORE_PATH.match(before):
+        return None
+    return f"has {{{{ {name} }}}} before its path; scheme, host and port are fixed"
+
+
+def percent_encode(value: str) -> str:
+    """Escape a placeholder's value for the path or query of a URL."""
     return quote(value, safe="")
 
 

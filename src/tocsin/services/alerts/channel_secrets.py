@@ -90,9 +90,7 @@ class ChannelSecrets:
 
         def fill(value: Json) -> Json:
             if isinstance(value, str) and SECRET_REFERENCE.search(value):
-                text = FilledText(
-                    SECRET_REFERENCE.sub(lambda found: values.get(found[1], found[0]), value)
-                )
+                text = FilledText(fill_secrets(value, values))
                 text.written, text.secrets = value, values
                 return text
             if isinstance(value, dict):
@@ -122,6 +120,16 @@ class ChannelSecrets:
                 detail = "" if quotes else f": {problem.message}"
                 reworded.append(replace(problem, message=message + detail))
         return reworded
+
+
+def fill_secrets(text: str, values: Mapping[str, str]) -> str:
+    """Replace the references to the given secrets with their values, without escaping."""
+    return SECRET_REFERENCE.sub(lambda found: values.get(found[1], found[0]), text)
+
+
+def as_written(text: str) -> tuple[str, Mapping[str, str]]:
+    """Return a setting's text before its secrets were filled in, and their values."""
+    return (text.written, text.secrets) if isinstance(text, FilledText) else (text, {})
 
 
 def without_references(fields: Collection[str], settings: Mapping[str, Json]) -> set[str]:

@@ -10,6 +10,7 @@ from typing_extensions import override
 from tocsin.domain.access.permissions import Action
 from tocsin.domain.alerts.notification import Notification, NotificationType, make_test_notification
 from tocsin.domain.errors import Conflict, FieldProblem, InvalidInput
+from tocsin.domain.formats import Feature
 from tocsin.domain.instant import Millis
 from tocsin.domain.jobs.model import Json
 from tocsin.domain.resources.kinds import JOB, SECRET
@@ -25,6 +26,7 @@ from tocsin.services.common.documents import (
     DocumentService,
 )
 from tocsin.services.common.nesting import MAX_DEPTH, require_depth
+from tocsin.services.common.upgrade_guard import UpgradeGuard
 from tocsin.services.common.validation import add_problem, validate_input
 from tocsin.services.secrets.cache import Vault
 from tocsin.services.secrets.master_key_encryption import Cipher, DecryptionError
@@ -65,6 +67,14 @@ class ChannelKind(Protocol):
 
     def validate(self, settings: Mapping[str, Json]) -> list[FieldProblem]:
         """Validate the settings and return all problems."""
+
+    def validate_change(
+        self, settings: Mapping[str, Json], stored: Mapping[str, Json], /
+    ) -> list[FieldProblem]:
+        """Return the problems that only prevent saving, because stored channels may have them."""
+
+    def features(self, settings: Mapping[str, Json], /) -> list[Feature]:
+        """List the features inside the settings' texts, which may be encrypted when stored."""
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -124,9 +134,12 @@ class ChannelService(DocumentService[_Store]):
         stored = decrypted_settings(same_kind, self._cipher) if same_kind else {}
         settings = _restore_credentials(kind, fields.get("settings") or {}, stored)
         try:
-            await self._check_settings(kind, ChannelSecrets(settings))
+            await self._check_settings(kind, ChannelSecrets(settings), stored)
         except InvalidInput as error:
             raise error.with_prefix("settings") from None
+        used = kind.features(stored)
+        if added := [feature for feature in kind.features(settings) if feature not in used]:
+            (await UpgradeGuard.load(self._store)).require(added)
         # A token in a URL is encrypted too, unless that would turn an unchanged save into a change.
         unchanged = same_kind is not None and _plain_settings(same_kind) == _mask_settings(
             settings, without_references(kind.secret_names, settings)
@@ -165,9 +178,11 @@ class ChannelService(DocumentService[_Store]):
         jobs = ", ".join(user.name for user in users if user.kind == JOB)
         return f"jobs send their output to {name}, such as {jobs}" if jobs else None
 
-    async def _check_settings(self, kind: ChannelKind, written: ChannelSecrets) -> None:
+    async def _check_settings(
+        self, kind: ChannelKind, written: ChannelSecrets, stored: Mapping[str, Json]
+    ) -> None:
         """Validate settings with their secrets filled in, as far as this node has the values."""
-        if problems := written.find_malformed():
+        if problems := written.find_malformed() or kind.validate_change(written.settings, stored):
             raise InvalidInput(problems)
         namespace, settings = self._scope.namespace, written.settings
         if written.names:
