@@ -300,3 +300,28 @@ async def test_an_incident_without_subjects_or_a_link_is_sent(
         transport, authority, notice(notification_type, subjects=(), url=None), settings(box)
     )
     assert len(box.mails) == 1
+
+
+@pytest.mark.parametrize(
+    ("machine", "changes", "greeting"),
+    [
+        ("3f9c1e7a52b4", {}, "a.example"),
+        ("3f9c1e7a52b4", {"from": "tocsin@localhost"}, "[127.0.0.1]"),
+        ("web-1.b.example", {}, "web-1.b.example"),
+        ("web-1.b.example", {"ehlo_name": "Bücher.example"}, "xn--bcher-kva.example"),
+        ("web-1.b.example", {"ehlo_name": "192.0.2.1"}, "[192.0.2.1]"),
+        ("web-1.b.example", {"ehlo_name": "2001:db8::1"}, "[IPv6:2001:db8::1]"),
+    ],
+)
+async def test_the_greeting_names_a_domain_even_in_a_container(
+    box, transport, authority, monkeypatch, machine, changes, greeting
+):
+    monkeypatch.setattr("socket.gethostname", lambda: machine)
+    await notify(transport, authority, notice(), settings(box, **changes))
+    assert box.greetings == [greeting]
+
+
+@pytest.mark.parametrize("name", ["a b", "a.example\r\nRSET", "a.example:25"])
+def test_a_greeting_name_that_is_no_host_name_is_refused(name):
+    [problem] = Email().validate(settings(MailBox(port=25), ehlo_name=name))
+    assert problem.field == "ehlo_name"

@@ -73,6 +73,7 @@ EXAMPLES = {
         }
         for name, value in (("method", "PUT"), ("content_type", "text/json"), ("body", "{}"))
     },
+    ("channel", "settings.ehlo_name"): {"settings": EMAIL | {"ehlo_name": "example.com"}},
     ("job", "target.arguments"): {"target": {"function": "shop/remind", "arguments": {"user": 6}}},
     ("job", "after"): {"after": ["load"]},
     ("job", "wait"): {"after": ["load"], "wait": "1h"},

@@ -27,6 +27,7 @@ class MailBox:
     mails: list[EmailMessage] = field(default_factory=list)
     envelopes: list[Envelope] = field(default_factory=list)
     users: list[str] = field(default_factory=list)
+    greetings: list[str | None] = field(default_factory=list)
     encrypted: list[bool] = field(default_factory=list)
     access_token: str = "token-1"
     refuse: dict[str, str] = field(default_factory=dict)
@@ -58,6 +59,7 @@ class MailBox:
         assert isinstance(mail, EmailMessage)
         self.mails.append(mail)
         self.envelopes.append(envelope)
+        self.greetings.append(session.host_name)
         self.encrypted.append(
             session.ssl is not None or server.transport.get_extra_info("sslcontext") is not None
         )

@@ -1,10 +1,12 @@
 """The email channel. The messages of an incident form one thread."""
 
 import asyncio
+import socket
 import ssl
 import time
 from collections.abc import Mapping
 from dataclasses import replace
+from email.headerregistry import Address
 from functools import cache
 
 import structlog
@@ -77,6 +79,13 @@ class Email(ChannelKind):
             required=True,
             example='["ops@example.com"]',
         ),
+        Setting(
+            name="ehlo_name",
+            description="The name with which Tocsin greets the server. By default the machine's "
+            "host name if that has a dot, and otherwise the sender's domain.",
+            example="tocsin.example.com",
+            section="Greeting",
+        ),
         *OAUTH_SETTINGS,
     )
 
@@ -96,11 +105,12 @@ class Email(ChannelKind):
                 except ValueError as error:
                     found.append(FieldProblem(field=field, message=str(error)))
                     break
-        if "host" not in invalid:
-            try:
-                _normalize_host(values.text("host"))
-            except ValueError as error:
-                found.append(FieldProblem(field="host", message=str(error)))
+        for field in ("host", "ehlo_name"):
+            if field not in invalid and values.text(field):
+                try:
+                    _normalize_host(values.text(field))
+                except ValueError as error:
+                    found.append(FieldProblem(field=field, message=str(error)))
         if "oauth_token_url" not in invalid:
             found += validate_oauth_settings(values)
         signs_in = values.text("password") or values.text("oauth_token_url")
@@ -140,12 +150,14 @@ class EmailChannel:
         self._transport = transport
         self._sender = parse_address(values.text("from"))
         self._to = [parse_address(text) for text in values.text_list("to")]
+        ehlo_name = values.text("ehlo_name")
         self._server = MailServer(
             host=_normalize_host(values.text("host")),
             port=values.number("port") or PORTS[security],
             security=security,
             user=values.text("user"),
             password=values.text("password"),
+            ehlo_name=_normalize_host(ehlo_name) if ehlo_name else _find_own_name(self._sender),
             tokens=TokenSource(values, transport) if values.text("oauth_token_url") else None,
         )
         self._tls = tls
@@ -189,6 +201,15 @@ class EmailChannel:
                 "channel.address_refused", address=address, answer=format_reply(code, message)
             )
         return notice.reference if test else first
+
+
+def _find_own_name(sender: Address) -> str | None:
+    """Return a fully qualified name to greet with, which a container's host name is not.
+
+    Some relays, such as Google Workspace's, refuse an address and expect the sender's domain.
+    """
+    names = socket.gethostname(), sender.domain
+    return next((name for name in names if "." in name and name.isascii()), None)
 
 
 def _normalize_host(text: str) -> str:

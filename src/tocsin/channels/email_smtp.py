@@ -80,6 +80,8 @@ class MailServer:
     """`STARTTLS`, `TLS` or `PLAIN`. The certificate must match the host."""
     user: str
     password: str
+    ehlo_name: str | None = None
+    """The name or IP address to greet with; ``None`` for the connection's own address."""
     tokens: TokenSource | None = None
 
     @property
@@ -161,7 +163,7 @@ class MailServer:
             username=self.user or None,
             password=self.password or None,
             oauth_token_generator=partial(self.tokens.get, now) if self.tokens else None,
-            local_hostname=_ehlo_name(sock),
+            local_hostname=_format_ehlo_name(self.ehlo_name or sock.getsockname()[0]),
             timeout=TIMEOUT,
         )
 
@@ -244,10 +246,10 @@ def format_reply(code: int, message: str) -> str:
     return f"{code} {truncate(one_line(message), 200)}".rstrip()
 
 
-def _ehlo_name(sock: socket.socket) -> str:
-    """Return the EHLO name: the fully qualified host name, or else the address (RFC 5321)."""
-    own = socket.gethostname()
-    if "." in own and own.isascii():
-        return own
-    address = ipaddress.ip_address(sock.getsockname()[0].partition("%")[0])
+def _format_ehlo_name(name: str) -> str:
+    """Put an IP address in brackets, as RFC 5321 asks; a host name stays as it is."""
+    try:
+        address = ipaddress.ip_address(name.partition("%")[0])
+    except ValueError:
+        return name
     return f"[IPv6:{address}]" if address.version == 6 else f"[{address}]"
