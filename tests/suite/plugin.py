@@ -105,8 +105,21 @@ def _count_workers(tests: int, tier: str | None) -> int:
     return min(cores + 1 if tier == "fast" else 2 * cores, MAX_WORKERS, tests // TESTS_PER_WORKER)
 
 
+def _is_named(config: pytest.Config, item: pytest.Item) -> bool:
+    """Whether an argument of the form ``FILE::TEST`` names the test, or this case of it."""
+    own_name = item.nodeid.partition("::")[2]
+    return any(
+        f"{own_name}[".startswith((f"{name}[", f"{name}::"))
+        and (config.invocation_params.dir / path).resolve() == item.path.resolve()
+        for path, _, name in (argument.partition("::") for argument in config.args)
+        if name
+    )
+
+
 def _left_out_as(config: pytest.Config, item: pytest.Item) -> str | None:
     """Return ``exhaustive`` or the test's tier, if this run does not include that."""
+    if _is_named(config, item):
+        return None
     case = item.callspec.id if hasattr(item, "callspec") else None
     markers = {
         marker.name

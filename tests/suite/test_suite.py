@@ -183,6 +183,18 @@ def test_each_test_runs_in_exactly_one_tier(suite, tmp_path):
     }
 
 
+@pytest.mark.parametrize(("name", "count"), [("test_a", 2), ("test_a[2]", 1)])
+def test_a_named_test_runs_whatever_its_tier(suite, tmp_path, name, count):
+    code, _ = suite(
+        "@pytest.mark.slow\n"
+        "@pytest.mark.parametrize('seed', [1, pytest.param(2, marks=pytest.mark.exhaustive)])\n"
+        "def test_a(seed): first_run()\n"
+        "@pytest.mark.slow\ndef test_another(): first_run()",
+        *("--tier=fast", f"test_it.py::{name}"),
+    )
+    assert (code, runs(tmp_path)) == (0, count)
+
+
 def test_a_missing_program_is_a_failure_in_ci(suite):
     code, summary = suite(NEEDY, "--exhaustive", CI="true")
     assert code == 1
