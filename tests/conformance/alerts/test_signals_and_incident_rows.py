@@ -168,7 +168,7 @@ async def test_an_overrun_counts_only_of_an_execution_that_is_live(desk: AlertDe
 async def test_one_poll_returns_all_due_work(desk: AlertDesk) -> None:
     store, desk.outbox_sleeps = desk.store, True
     empty = await store.pending_work(NOW, key="some")
-    assert empty == PendingWork(documents=empty.documents)
+    assert empty == PendingWork(documents=empty.documents, format=await store.stored_format())
     await store.set_metadata("some", "value", if_value=None)
     await desk.rule(remind=DAY)
     await desk._put(DocumentKind.BOARD, "night", {})
@@ -187,6 +187,7 @@ async def test_one_poll_returns_all_due_work(desk: AlertDesk) -> None:
         documents=seen.documents,
         boards=True,
         metadata="value",
+        format=empty.format,
     )
     await store.leave("inc-a")
     assert (await store.pending_work(NOW, key="some")).orphans

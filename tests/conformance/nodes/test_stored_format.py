@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from tests.support.build import NOW, current_node, node
+from tests.support.stores import STORES
 from tocsin.domain.errors import StoreError
 from tocsin.domain.formats import FORMAT
 from tocsin.engine.maintenance.format_upgrade import FormatUpgrade
@@ -12,6 +13,12 @@ from tocsin.node.doctor.database import check_upgrade
 from tocsin.store.sql.nodes.formats import store_format
 
 OLD = replace(node("inc-old"), name="old", load={"format": FORMAT - 1})
+
+
+@pytest.fixture(params=STORES)
+def store_kind(request):
+    """These tests begin the upgrade themselves."""
+    return request.param
 
 
 @pytest.fixture
