@@ -161,10 +161,12 @@ class BoardUpdater:
         rows = []
         while True:
             page = await self._store.list_monitors(query)
-            for one in page.items:
-                url = page_url(self._public_url, board.namespace, f"/monitors/{one.monitor.name}")
+            for current in page.items:
+                url = page_url(
+                    self._public_url, board.namespace, f"/monitors/{current.monitor.name}"
+                )
                 rows.append(
-                    build_board_row(one.monitor, one.state, window=window, now=now, url=url)
+                    build_board_row(current.monitor, current.state, window=window, now=now, url=url)
                 )
             if page.next is None:
                 return rows

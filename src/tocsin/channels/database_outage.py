@@ -112,12 +112,18 @@ class OutageReporter:
     async def _load_channels(self, _now: Millis) -> None:
         version = self._version
         documents = await self._store.list_documents(None, DocumentKind.CHANNEL)
-        enabled = {(one.namespace, one.name): one for one in documents if one.enabled}
+        enabled = {
+            (document.namespace, document.name): document
+            for document in documents
+            if document.enabled
+        }
         before, self._channels = self._channels, []
-        for _, group in groupby(enabled.values(), key=lambda one: one.namespace):
+        for _, group in groupby(enabled.values(), key=lambda channel: channel.namespace):
             channels = list(group)
-            self._channels += [one for one in channels if one.data.get("default")] or channels[:1]
-        self._pending = {key: one for key, one in self._pending.items() if key in enabled}
+            self._channels += [
+                channel for channel in channels if channel.data.get("default")
+            ] or channels[:1]
+        self._pending = {key: notice for key, notice in self._pending.items() if key in enabled}
         for key, pending in self._pending.items():
             pending.channel = enabled[key]
         self._loaded_version = version
@@ -140,9 +146,9 @@ class OutageReporter:
             if self._reported:
                 self._close_incidents(now - round((monotonic - self._failed_at) * SECOND))
         due = [
-            one
-            for one in self._pending.values()
-            if not (one.sent and one.incident.open) and one.retry_at <= monotonic
+            notice
+            for notice in self._pending.values()
+            if not (notice.sent and notice.incident.open) and notice.retry_at <= monotonic
         ]
         await asyncio.gather(*map(self._send, due))
 

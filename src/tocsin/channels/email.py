@@ -190,7 +190,7 @@ class EmailChannel:
         first = saved[0] if saved else mail.id
         for address, (code, message) in rejected.items():
             if test or not is_permanent_failure(code, message):
-                delivered = [*delivered, *(one for one in to if one not in rejected)]
+                delivered = [*delivered, *(address for address in to if address not in rejected)]
                 raise NotificationError(
                     f"{self._server.endpoint} refused {address}: {format_reply(code, message)}",
                     permanent=is_permanent_failure(code, message),

@@ -183,9 +183,9 @@ class MailServer:
             return NotificationError(self._tls_error(error.__cause__))
         if isinstance(error, SMTPRecipientsRefused):
             # Retry if any recipient was only deferred (4xx).
-            one = min(error.recipients, key=lambda rejected: rejected.code)
-            text = f"{self.endpoint} refused {one.recipient}: {format_reply(one.code, one.message)}"
-            return _reply_error(text, one)
+            refusal = min(error.recipients, key=lambda rejected: rejected.code)
+            reply = format_reply(refusal.code, refusal.message)
+            return _reply_error(f"{self.endpoint} refused {refusal.recipient}: {reply}", refusal)
         if isinstance(error, SMTPResponseException):
             text = f"{self.endpoint} returned {format_reply(error.code, error.message)}"
             return _reply_error(text + self._suggest_fix(error), error)

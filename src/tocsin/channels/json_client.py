@@ -154,7 +154,7 @@ def _extract_error_message(response: Mapping[str, Json]) -> str:
         if isinstance(text, str) and text.strip():
             errors = response.get("errors")
             if isinstance(errors, list):
-                text = "; ".join([text, *(one for one in errors if isinstance(one, str))])
+                text = "; ".join([text, *(error for error in errors if isinstance(error, str))])
             return text
     return ""
 

@@ -85,7 +85,7 @@ async def find_enabled_channel(
 ) -> Document:
     """Return a channel's settings; raise ``NotificationError`` if it is missing or disabled."""
     found = await store.list_documents(namespace, DocumentKind.CHANNEL)
-    document = next((one for one in found if one.name == name), None)
+    document = next((document for document in found if document.name == name), None)
     if document is None or (kind and document.data.get("kind") != kind):
         raise NotificationError(f"the channel {name!r} no longer exists", permanent=True)
     if not document.enabled:

@@ -99,9 +99,9 @@ class ChannelKind:
     ) -> None:
         """Reach the service without notifying anyone; raises ``NotificationError`` on failure."""
         values = SettingValues(self.settings, settings)
-        names = [one.name for one in self.settings if one.form is SettingType.URL]
+        names = [setting.name for setting in self.settings if setting.form is SettingType.URL]
         # A URL that the user gave makes the default ones unused.
-        for name in [one for one in names if settings.get(one)] or names:
+        for name in [name for name in names if settings.get(name)] or names:
             if values.text(name) and (error := await connect(values.text(name))):
                 raise NotificationError(error)
 

@@ -40,7 +40,7 @@ class ResolvedSettings:
     def make_channel(self, kind: ChannelKind, transport: Transport) -> Channel:
         """Create the channel; raises ``NotificationError`` if the settings are invalid."""
         if problems := self._written.hide_values(kind.validate(self.values), self._secrets):
-            where = "; ".join(f"{one.field} {one.message}" for one in problems)
+            where = "; ".join(f"{problem.field} {problem.message}" for problem in problems)
             raise NotificationError(f"the channel's settings are invalid: {where}", permanent=True)
         channel = kind.make(self.values, transport)
         return _MaskedChannel(channel, self) if self._secrets else channel

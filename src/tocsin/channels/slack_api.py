@@ -206,4 +206,4 @@ def _hash_text(text: str) -> str:
 
 
 def _filter_json_objects(value: object) -> list[dict[str, Any]]:
-    return [one for one in value if isinstance(one, dict)] if isinstance(value, list) else []
+    return [item for item in value if isinstance(item, dict)] if isinstance(value, list) else []

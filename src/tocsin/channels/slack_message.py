@@ -176,7 +176,7 @@ def thread_update_reply(
             else EMOJI[MessageStyle.RECOVERED]
         )
         mentioned = _collect_mentions([subject for subject in similar if subject in joined])
-        mention_line = _mention_line([one for one in mentioned if one not in covered])
+        mention_line = _mention_line([mention for mention in mentioned if mention not in covered])
         lines.append(
             [Text(f"{mark} "), *_render_status_line(similar, notice, error), *mention_line]
         )
@@ -187,11 +187,13 @@ def thread_update_reply(
 
 def _collect_mentions(subjects: Iterable[Subject]) -> Sequence[Mention]:
     """Return the distinct Slack users and groups to mention for the given jobs and monitors."""
-    return [*dict.fromkeys(found for one in subjects if (found := parse_member(one.mention)))]
+    return [
+        *dict.fromkeys(found for subject in subjects if (found := parse_member(subject.mention)))
+    ]
 
 
 def _mention_line(mentions: Sequence[Mention]) -> Line:
-    return [element for one in mentions[:_MAX_MENTIONS] for element in (Text(" "), one)]
+    return [element for mention in mentions[:_MAX_MENTIONS] for element in (Text(" "), mention)]
 
 
 def _render_headline(notice: Notification) -> Line:

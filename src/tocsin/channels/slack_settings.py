@@ -55,9 +55,9 @@ class SlackKind(ChannelKind):
         values = SettingValues(self.settings, settings)
         checks = {TOKEN: _token_error, CHANNEL: _channel_error, MENTION: _mention_error}
         return super().validate(settings) or [
-            FieldProblem(field=one.name, message=message)
-            for one in self.settings
-            if one in checks and (message := checks[one](values.text(one.name)))
+            FieldProblem(field=setting.name, message=message)
+            for setting in self.settings
+            if setting in checks and (message := checks[setting](values.text(setting.name)))
         ]
 
 

@@ -93,7 +93,7 @@ def one_line(text: str) -> str:
 
 def clean_lines(text: str) -> str:
     """Remove invisible characters from user text, keeping its line breaks."""
-    lines = (_INVISIBLE.sub(" ", one.expandtabs(4)).rstrip() for one in text.splitlines())
+    lines = (_INVISIBLE.sub(" ", line.expandtabs(4)).rstrip() for line in text.splitlines())
     return "\n".join(lines).strip("\n")
 
 
@@ -226,7 +226,7 @@ def get_output_excerpt(notice: Notification, length: int) -> tuple[str, str] | N
         text = clean_lines(mask_credentials_cached(subject.output))
         if one_line(text) in truncate(one_line(error_text(subject)), 100):
             continue
-        lines = [one for one in text.splitlines() if one]
+        lines = [line for line in text.splitlines() if line]
         of = format_of_subject(subject, notice)
         if subject.kind is SubjectKind.JOB and not subject.from_worker and _TRACEBACK not in text:
             return f"Response{of}", truncate("\n".join(lines[:_OUTPUT_LINES]), length)
@@ -269,19 +269,19 @@ def format_context(notice: Notification) -> list[str]:
         for subject in down
         if (at := subject.last_success_at) is not None
     ]
-    if described := next((one for one in down if one_line(one.description)), None):
+    if described := next((subject for subject in down if one_line(subject.description)), None):
         label = f"Description{format_of_subject(described, notice)}"
         lines.append(f"{label}: {truncate(one_line(described.description), 300)}")
     for label, values in (
-        ("Target", [one.target for one in down]),
-        ("Host", [one.host for one in down]),
-        ("Owner", [one.owner for one in down]),
+        ("Target", [subject.target for subject in down]),
+        ("Host", [subject.host for subject in down]),
+        ("Owner", [subject.owner for subject in down]),
     ):
-        if texts := [*dict.fromkeys(filter(None, (one_line(one or "") for one in values)))]:
-            listed = ", ".join(truncate(one, MAX_NAME if texts[1:] else 200) for one in texts[:3])
+        if texts := [*dict.fromkeys(filter(None, (one_line(text or "") for text in values)))]:
+            listed = ", ".join(truncate(text, MAX_NAME if texts[1:] else 200) for text in texts[:3])
             plural, more = "s" if texts[1:] else "", " and others" if texts[3:] else ""
             lines.append(f"{label}{plural}: {listed}{more}")
-    if hinted := next((one for one in down if one.hint), None):
+    if hinted := next((subject for subject in down if subject.hint), None):
         label, length = ("Remedy", 400) if hinted.kind is SubjectKind.COMPONENT else ("Hint", 250)
         if notice.incident.subject_count > 1:
             label += f" for {format_subject_name(hinted)}"
@@ -291,7 +291,9 @@ def format_context(notice: Notification) -> list[str]:
 
 def _list_failing_subjects(notice: Notification) -> list[Subject]:
     subjects, _ = subjects_to_list(notice, len(notice.incident.subjects))
-    return [one for one in subjects if notice.incident.open and one.recovered_at is None]
+    return [
+        subject for subject in subjects if notice.incident.open and subject.recovered_at is None
+    ]
 
 
 def describe_subject_status(subject: Subject, notice: Notification) -> str:
@@ -352,7 +354,7 @@ def get_status_label(notice: Notification) -> str:
     if notice.superseded:
         return "Continued in a newer incident"
     if incident.closing is Closing.PAUSED and any(
-        one.kind is SubjectKind.COMPONENT for one in incident.subjects
+        subject.kind is SubjectKind.COMPONENT for subject in incident.subjects
     ):
         return "Closed, no longer checked"
     if not incident.open:
@@ -398,7 +400,7 @@ def _summarize_incident(notice: Notification) -> str:
     if not incident.down_count:
         # Neither count a paused job as recovered, nor a recovered one as paused.
         set_aside = incident.closing is not None and incident.closing.sets_aside
-        alike = [one for one in down if one.set_aside is set_aside] or down
+        alike = [subject for subject in down if subject.set_aside is set_aside] or down
         down, count = alike, count - len(down) + len(alike)
     text = get_status_label(notice)
     if down:

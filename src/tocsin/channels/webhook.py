@@ -265,8 +265,8 @@ def build_payload(notice: Notification) -> dict[str, Json]:
     if notice.digest:
         # The URL of a digest is that of the incident list.
         data["digest"] = [
-            _render_incident(notice, one, notice.url and f"{notice.url}/{one.number}")
-            for one in notice.digest
+            _render_incident(notice, grouped, notice.url and f"{notice.url}/{grouped.number}")
+            for grouped in notice.digest
         ]
     return {
         "type": event_type(notice),
@@ -277,7 +277,7 @@ def build_payload(notice: Notification) -> dict[str, Json]:
 
 def _render_incident(notice: Notification, incident: Incident, url: str | None) -> Json:
     with_output = incident is notice.incident  # Not for each incident of a digest.
-    subjects = sorted(incident.subjects, key=lambda one: one.recovered_at is not None)
+    subjects = sorted(incident.subjects, key=lambda subject: subject.recovered_at is not None)
     return {
         "id": incident.id,
         "number": incident.number,
@@ -294,7 +294,8 @@ def _render_incident(notice: Notification, incident: Incident, url: str | None) 
         "subject_count": incident.subject_count,
         "down_count": incident.down_count,
         "subjects": [
-            _render_subject(one, notice, with_output=with_output) for one in subjects[:MAX_SUBJECTS]
+            _render_subject(subject, notice, with_output=with_output)
+            for subject in subjects[:MAX_SUBJECTS]
         ],
     }
 

@@ -116,12 +116,12 @@ class Backlog:
     def has_reports(self, destination: Destination) -> bool:
         """Return whether a new report to a monitor would overtake an earlier one."""
         with self._changed:
-            return any(one.destination == destination for one in self._reports)
+            return any(report.destination == destination for report in self._reports)
 
     def add(self, report: Report) -> None:
         """Queue a report."""
         with self._changed:
-            insort(self._reports, report, key=lambda one: one.at)
+            insort(self._reports, report, key=lambda queued: queued.at)
             excess = self._drop_excess(report.destination.monitor)
             if not self._sending:
                 threading.Thread(target=self._retry, name="tocsin-backlog", daemon=True).start()
@@ -176,7 +176,9 @@ class Backlog:
 
     def _find_next(self, skipped: set[Destination]) -> Report | None:
         with self._changed:
-            return next((one for one in self._reports if one.destination not in skipped), None)
+            return next(
+                (report for report in self._reports if report.destination not in skipped), None
+            )
 
     def _try_to_deliver(self, report: Report) -> bool:
         """Return false if the report must be retried."""

@@ -46,14 +46,18 @@ class Refused(TocsinError):
         self.detail: str = str(problem.get("detail") or problem.get("title") or "")
         self.errors: Sequence[FieldError] = tuple(
             FieldError(
-                str(one.get("field", "")), str(one.get("message", "")), str(one.get("code", ""))
+                str(error.get("field", "")),
+                str(error.get("message", "")),
+                str(error.get("code", "")),
             )
-            for one in problem.get("errors") or ()
-            if isinstance(one, Mapping)
+            for error in problem.get("errors") or ()
+            if isinstance(error, Mapping)
         )
 
     def __str__(self) -> str:
-        named = "; ".join(f"{one.field}: {one.message}".removeprefix(": ") for one in self.errors)
+        named = "; ".join(
+            f"{error.field}: {error.message}".removeprefix(": ") for error in self.errors
+        )
         return named or self.detail or f"the server returned {self.status}"
 
 

@@ -93,7 +93,7 @@ class Execution:
             reason=data.get("reason"),
             fire_time=parse_instant(data["fire_time"]),
             finished_at=instant(data.get("finished_at")),
-            attempts=tuple(Attempt.of(one) for one in data.get("attempts") or ()),
+            attempts=tuple(Attempt.of(attempt) for attempt in data.get("attempts") or ()),
             http_status=data.get("http_status"),
             duration_ms=data.get("duration_ms"),
             error=data.get("error"),
@@ -310,7 +310,9 @@ class Calendar:
     def is_open(self, day: date) -> bool:
         """Whether a date is a business day."""
         weekday = ("mon", "tue", "wed", "thu", "fri", "sat", "sun")[day.weekday()]
-        listed = (one["open"] for one in self.data["days"] if one["date"] == f"{day:%Y-%m-%d}")
+        listed = (
+            entry["open"] for entry in self.data["days"] if entry["date"] == f"{day:%Y-%m-%d}"
+        )
         return bool(next(listed, weekday not in self.data["closed_weekdays"]))
 
 
@@ -338,7 +340,7 @@ class Incident:
             opened_at=parse_instant(data["opened_at"]),
             closed_at=instant(data["closed_at"]),
             acknowledged_by=data["acknowledged_by"],
-            subjects=tuple(one["name"] for one in data["subjects"]),
+            subjects=tuple(subject["name"] for subject in data["subjects"]),
             data=data,
         )
 

@@ -220,7 +220,11 @@ def _verify_signature(
     expected = [
         f"v1,{base64.b64encode(hmac.digest(key, signed, 'sha256')).decode()}" for key in keys
     ]
-    if not any(hmac.compare_digest(one, part) for one in expected for part in signatures.split()):
+    if not any(
+        hmac.compare_digest(signature, part)
+        for signature in expected
+        for part in signatures.split()
+    ):
         raise BadSignature("the call was signed with another key, or its body was changed")
     attempt = lowered.get("tocsin-attempt", "")
     return Received(

@@ -71,15 +71,17 @@ def resolve_address(address: Address) -> set[Address]:
         found = socket.getaddrinfo(address.host, None, type=socket.SOCK_STREAM)
     except OSError:
         return set()
-    return {Address(str(one[4][0]), address.port) for one in found}
+    return {Address(str(info[4][0]), address.port) for info in found}
 
 
 def is_local_address(address: Address) -> bool:
     """Return whether an address belongs to this machine; does a blocking DNS lookup."""
-    for one in resolve_address(address):
+    for resolved in resolve_address(address):
         try:
-            with socket.socket(socket.AF_INET6 if ":" in one.host else socket.AF_INET) as probe:
-                probe.bind((one.host, 0))
+            with socket.socket(
+                socket.AF_INET6 if ":" in resolved.host else socket.AF_INET
+            ) as probe:
+                probe.bind((resolved.host, 0))
         except OSError:
             continue
         return True

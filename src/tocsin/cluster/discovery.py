@@ -95,7 +95,7 @@ def _find_by_srv(name: str) -> Iterable[Address]:
         )
     except dns.exception.DNSException as error:
         raise OSError(f"no SRV records for {name}: {type(error).__name__}") from error
-    return [Address.parse(f"{one.target}:{one.port}") for one in records]
+    return [Address.parse(f"{record.target}:{record.port}") for record in records]
 
 
 def _find_pods(selector: str) -> Iterable[Address]:
@@ -122,7 +122,7 @@ def _list_pods(selector: str) -> Iterable[dict[str, Any]]:
         raise OSError("not in a pod with a service account; set automountServiceAccountToken: true")
     # The token is read each time, because the kubelet rotates it.
     token, namespace = (
-        (SERVICE_ACCOUNT / one).read_text().strip() for one in ("token", "namespace")
+        (SERVICE_ACCOUNT / name).read_text().strip() for name in ("token", "namespace")
     )
     server = Address(host, int(os.environ.get("KUBERNETES_SERVICE_PORT", "443")))
     query = {"labelSelector": selector, "limit": str(PODS_PER_PAGE)}

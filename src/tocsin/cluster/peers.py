@@ -51,7 +51,7 @@ def _decode_error(status: int, payload: dict[str, Any]) -> TocsinError:
     if payload["code"] == LeaseRevoked.code:
         return LeaseRevoked(payload["incarnation"])
     if payload["code"] == InvalidInput.code:
-        return InvalidInput([FieldProblem(**one) for one in payload["problems"]])
+        return InvalidInput([FieldProblem(**problem) for problem in payload["problems"]])
     kinds = {kind.code: kind for kind in (StoreFull, Conflict, NotFound)}
     kind = kinds.get(payload["code"], StoreUnavailable)
     return (NotLeader if status == NOT_LEADER_STATUS else kind)(payload["message"])

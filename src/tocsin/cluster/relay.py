@@ -210,7 +210,9 @@ class Relay:
                 self._on_executions(executions)
             case CallsStarted(executions=executions):
                 if self._has_subscribers:
-                    self._enqueue([ExecutionItem(one, started=True) for one in executions])
+                    self._enqueue(
+                        [ExecutionItem(execution, started=True) for execution in executions]
+                    )
             case WorkDue(at=at):
                 self._enqueue_work_due(at)
             case CommandsWaiting(namespace=namespace):
@@ -417,7 +419,7 @@ class Relay:
             log.debug("relay.not_read", error=str(error))
             self._publish_locally(EventsLost(count=len(batch)))
             return
-        for change, group in groupby(batch, key=lambda one: one[0].change):
+        for change, group in groupby(batch, key=lambda item: item[0].change):
             found = []
             for items, reads in group:
                 job = jobs.get(items.job_id)

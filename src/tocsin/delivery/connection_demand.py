@@ -56,7 +56,7 @@ class ConnectionDemand:
             return
         if abs(now - self._pruned_at) >= SECOND:
             self._pruned_at = now
-            self._claimed = {due: one for due, one in self._claimed.items() if due > now}
+            self._claimed = {due: demand for due, demand in self._claimed.items() if due > now}
         instant = self._claimed.get(at)
         if instant is None:
             instant = self._claimed[at] = _SimultaneousCalls()
@@ -95,7 +95,7 @@ class ConnectionDemand:
                 fresh,
             )
             found.append((demand, fire))
-        found.sort(key=lambda one: (one[1].due_at, one[0].rank))
+        found.sort(key=lambda pair: (pair[1].due_at, pair[0].rank))
         totals: Counter[Millis] = Counter()
         selected = []
         for demand, fire in found:

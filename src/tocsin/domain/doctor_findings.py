@@ -36,5 +36,5 @@ class CheckResult:
 
     def to_json(self, name: str) -> dict[str, Any]:
         """Encode the result as the API and ``--json`` show it."""
-        findings = [asdict(one) for one in self.findings]
+        findings = [asdict(finding) for finding in self.findings]
         return {"name": name, "status": self.status, "detail": self.detail, "findings": findings}

@@ -101,8 +101,12 @@ class DeferredAttemptStarter:
         assigned = {
             run.execution.id for run, _ in result.answers.values() if not awaits_runner(run)
         }
-        waiting = [one for one in changed if one.deferred and one.id not in assigned]
-        for namespace in dict.fromkeys(one.namespace for one in waiting):
+        waiting = [
+            execution
+            for execution in changed
+            if execution.deferred and execution.id not in assigned
+        ]
+        for namespace in dict.fromkeys(execution.namespace for execution in waiting):
             self._bus.publish(CommandsWaiting(namespace=namespace))
         if changed:
             self._bus.publish(ExecutionsChanged(executions=changed))

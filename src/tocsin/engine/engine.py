@@ -438,7 +438,7 @@ class Engine:
                 loop.stop()
             claims = [tasks[loop.name] for loop in self._claim_loops]
             await asyncio.wait(claims, timeout=self._options.lease_ttl / 1_000)
-        lasting = {"recorder", *(one.name for one in self._maintenance if one.during_shutdown)}
+        lasting = {"recorder", *(task.name for task in self._maintenance if task.during_shutdown)}
         for name, task in tasks.items():
             if name not in lasting:
                 await _cancel_task(task)
@@ -466,7 +466,7 @@ class Engine:
             found.append(clock_problem)
         elif not self.lease.held:
             found.append("this node holds no lease: the store did not respond in time")
-        loop = min((self.fire, self.fire_exact), key=lambda one: one.last_step)
+        loop = min((self.fire, self.fire_exact), key=lambda loop: loop.last_step)
         silent = self._clock.monotonic() - loop.last_step
         if silent > max(5.0, 10 * self._options.poll / 1_000):
             reason = f": {loop.last_error}" if loop.last_error else "; see the log"

@@ -55,7 +55,7 @@ class WorkPoller:
         self._polled_at = self._clock.monotonic()
         try:
             pending = self._pending = await self._store.pending_work(now, key=RULES)
-            due = [one for one, has_work in self._waiting.items() if has_work(pending, now)]
+            due = [waiter for waiter, has_work in self._waiting.items() if has_work(pending, now)]
         except Exception as error:  # noqa: BLE001  # each task finds out for itself
             self._backoff.record_failure(error)
             self._pending, due = None, list(self._waiting)
@@ -64,9 +64,9 @@ class WorkPoller:
             self.on_result(pending)
             if pending.outbox_at is not None and pending.outbox_at <= now:
                 self.wake()
-        for one in due:
-            if not one.done():
-                one.set_result(None)
+        for waiter in due:
+            if not waiter.done():
+                waiter.set_result(None)
 
     async def run(self) -> None:
         """Poll the store for maintenance work until cancelled."""

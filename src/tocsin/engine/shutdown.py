@@ -122,7 +122,7 @@ class Shutdown:
             # Claims whose commit looked failed: they were never buffered, so none has started.
             owned = await self._with_timeout(self._store.owned_job_versions(incarnation))
             await self._release_claims(
-                incarnation, [one for one in owned if not self._dispatcher.is_buffered(one)]
+                incarnation, [claim for claim in owned if not self._dispatcher.is_buffered(claim)]
             )
             await self._with_timeout(self._store.leave(incarnation))
         except StoreError as error:

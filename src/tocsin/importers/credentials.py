@@ -81,19 +81,24 @@ class CredentialSet:
 
     def assign_names(self) -> None:
         """Name the credentials by the rule for jobs, once all are collected."""
-        existing = {one["name"]: one for one in self._options.existing.get("credentials", ())}
+        existing = {
+            credential["name"]: credential
+            for credential in self._options.existing.get("credentials", ())
+        }
         named = dict(zip(self._choose_names(existing), self._credentials.values(), strict=True))
         renamed = self._rename_secrets(named, existing)
-        for name, one in named.items():
-            secrets = {key: renamed.get(secret, secret) for key, secret in one.secrets.items()}
-            comments = [f"for {one.account}"]
+        for name, credential in named.items():
+            secrets = {
+                key: renamed.get(secret, secret) for key, secret in credential.secrets.items()
+            }
+            comments = [f"for {credential.account}"]
             comments += (
                 f"- store the {key} before applying: tocsin secrets set {secret}"
                 for key, secret in secrets.items()
             )
-            definition = {"name": name, **one.fields, **_format_references(secrets)}
+            definition = {"name": name, **credential.fields, **_format_references(secrets)}
             self.entries.append((definition, comments))
-            for target in one.targets:
+            for target in credential.targets:
                 target["credential"] = name
 
     def _choose_names(self, existing: Mapping[str, Mapping[str, Any]]) -> list[str]:
@@ -104,14 +109,21 @@ class CredentialSet:
             if options.is_foreign(job) and isinstance(job.get("target"), dict)
         }
         requests = []
-        for one in self._credentials.values():
-            source = options.source if one.plain_name in foreign else ""
-            exact = make_key(one.fields, one.account, source)
-            requests.append(NameRequest(one.plain_name, [exact, _key(one.plain_name, one.fields)]))
+        for credential in self._credentials.values():
+            source = options.source if credential.plain_name in foreign else ""
+            exact = make_key(credential.fields, credential.account, source)
+            requests.append(
+                NameRequest(
+                    credential.plain_name, [exact, _key(credential.plain_name, credential.fields)]
+                )
+            )
         keys = {
             # Earlier versions numbered the credentials that shared a name.
-            name: [_key(plain, one) for plain in (strip_digest(name), re.sub(r"-\d+$", "", name))]
-            for name, one in existing.items()
+            name: [
+                _key(plain, credential)
+                for plain in (strip_digest(name), re.sub(r"-\d+$", "", name))
+            ]
+            for name, credential in existing.items()
         }
         return assign_names(requests, keys | dict.fromkeys(foreign, ()))
 
@@ -123,8 +135,8 @@ class CredentialSet:
             secret: append_digest(secret, self._options.source)
             for secret in _SECRET.findall(str(existing))
         }
-        for name, one in named.items():
-            for key, secret in one.secrets.items():
+        for name, credential in named.items():
+            for key, secret in credential.secrets.items():
                 if kept := _SECRET.fullmatch(str(existing.get(name, {}).get(key))):
                     renamed[secret] = kept[1]
         return renamed

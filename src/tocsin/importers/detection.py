@@ -103,7 +103,12 @@ def detect_text_format(text: str) -> Format | None:
 
 def detect_document_format(documents: list[Any]) -> Format:
     """Return the format of JSON or YAML documents; raise ``InvalidFile`` if it is unsupported."""
-    fields = {name for one in flatten_documents(documents) if isinstance(one, dict) for name in one}
+    fields = {
+        name
+        for document in flatten_documents(documents)
+        if isinstance(document, dict)
+        for name in document
+    }
     for kind, field in _FIELDS:
         if field in fields:
             return kind

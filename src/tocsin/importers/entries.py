@@ -55,19 +55,27 @@ def name_entries(
     """Replace the plain names of entries with their final ones; also return warnings about that."""
     named, warnings = _name_commands(entries, options)
     for kind in ("jobs", "monitors"):
-        foreign = {one["name"] for one in options.existing.get(kind, ()) if options.is_foreign(one)}
-        existing = {
-            one["name"]: definition_keys(strip_digest(one["name"]), one)
-            if one["name"].startswith(options.prefix) and one["name"] not in foreign
-            else []
-            for one in options.existing.get(kind, ())
+        foreign = {
+            stored["name"]
+            for stored in options.existing.get(kind, ())
+            if options.is_foreign(stored)
         }
-        own = {index: one for index, one in enumerate(named) if one.kind == kind}
-        existing |= {one.definition["name"]: [] for one in own.values() if one.identity is None}
+        existing = {
+            stored["name"]: definition_keys(strip_digest(stored["name"]), stored)
+            if stored["name"].startswith(options.prefix) and stored["name"] not in foreign
+            else []
+            for stored in options.existing.get(kind, ())
+        }
+        own = {index: entry for index, entry in enumerate(named) if entry.kind == kind}
+        existing |= {
+            entry.definition["name"]: [] for entry in own.values() if entry.identity is None
+        }
         requests = {
-            index: _request_name(one, options.source if one.definition["name"] in foreign else "")
-            for index, one in own.items()
-            if one.identity is not None
+            index: _request_name(
+                entry, options.source if entry.definition["name"] in foreign else ""
+            )
+            for index, entry in own.items()
+            if entry.identity is not None
         }
         names = assign_names(list(requests.values()), existing)
         for (index, request), name in zip(requests.items(), names, strict=True):
@@ -110,7 +118,7 @@ def _name_commands(
         else []
         for name, table in known.items()
     }
-    tables = {index: one.command for index, one in enumerate(entries) if one.command}
+    tables = {index: entry.command for index, entry in enumerate(entries) if entry.command}
     requests = []
     for index, table in tables.items():
         plain = entries[index].definition["name"]

@@ -101,7 +101,11 @@ def as_text(value: Any, name: str) -> str:
 
 def flatten_documents(documents: Iterable[Any]) -> list[Any]:
     """Flatten parsed documents, each a single entry or a list of entries, into one list."""
-    return [entry for one in documents for entry in (one if isinstance(one, list) else [one])]
+    return [
+        entry
+        for document in documents
+        for entry in (document if isinstance(document, list) else [document])
+    ]
 
 
 def _wrong_type_error(name: str, expected: str, value: Any) -> Untranslatable:

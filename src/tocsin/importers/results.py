@@ -170,7 +170,9 @@ class ImportCollector:
                 kind=kind,
                 definition=definition,
                 location=format_placeholders(location),
-                comments=tuple(format_placeholders(one) for one in dict.fromkeys(comments) if one),
+                comments=tuple(
+                    format_placeholders(comment) for comment in dict.fromkeys(comments) if comment
+                ),
                 command=command,
                 host=host,
                 identity=identity,
@@ -191,7 +193,10 @@ class ImportCollector:
             name = final[parent].definition["name"]
             is_job = final[parent].kind == "jobs"
             final[child].definition["after"] = [name if is_job else {"monitor": name}]
-        self.entries = [*named, *(one for one in self.entries if isinstance(one, SkippedEntry))]
+        self.entries = [
+            *named,
+            *(entry for entry in self.entries if isinstance(entry, SkippedEntry)),
+        ]
         self.warnings = list(dict.fromkeys([*self.warnings, *warnings]))
 
     def skip(self, location: str, reason: str) -> None:

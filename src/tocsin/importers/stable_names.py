@@ -34,14 +34,16 @@ def assign_names(
     requests: Sequence[NameRequest], existing: Mapping[str, Collection[str]]
 ) -> list[str]:
     """Return a different name for each request; ``existing`` has the keys of the names in use."""
-    with_digest = [append_digest(one.plain, one.keys[0]) for one in requests]
+    with_digest = [append_digest(request.plain, request.keys[0]) for request in requests]
     owners: dict[str, list[str]] = defaultdict(list)
     for name, keys in existing.items():
         for key in (name, *keys):
             owners[key].append(name)
     names: dict[int, str] = {}
     kept: set[str] = set()
-    candidates = [(name, *one.keys) for name, one in zip(with_digest, requests, strict=True)]
+    candidates = [
+        (name, *request.keys) for name, request in zip(with_digest, requests, strict=True)
+    ]
     for rank in range(max(map(len, candidates), default=0) if existing else 0):
         wanted: dict[str, list[int]] = defaultdict(list)
         for index, keys in enumerate(candidates):

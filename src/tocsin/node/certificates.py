@@ -44,15 +44,18 @@ def _parse_validity(blocks: tuple[str, ...]) -> Validity | None:
     for block in blocks:
         with suppress(ValueError, x509.InvalidVersion, x509.DuplicateExtension):
             certificate = x509.load_pem_x509_certificate(block.encode())
-            values = (one.value for one in certificate.extensions)
-            is_chain |= not any(isinstance(one, x509.BasicConstraints) and one.ca for one in values)
+            values = (extension.value for extension in certificate.extensions)
+            is_chain |= not any(
+                isinstance(extension, x509.BasicConstraints) and extension.ca
+                for extension in values
+            )
             validity = Validity(
                 subject=certificate.subject.rfc4514_string()[:200] or "without a subject",
                 starts_at=int(certificate.not_valid_before_utc.timestamp() * 1_000),
                 ends_at=int(certificate.not_valid_after_utc.timestamp() * 1_000),
             )
             found.append(validity)
-    found.sort(key=lambda one: one.ends_at)
+    found.sort(key=lambda certificate: certificate.ends_at)
     return found[0 if is_chain else -1] if found else None
 
 

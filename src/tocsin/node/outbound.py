@@ -85,7 +85,8 @@ class OutboundComponents:
             vault=self.vault,
         )
         inputs = {
-            (one.namespace, one.credential): one.url for one in parse_inputs(settings.sqs_inputs)
+            (queue.namespace, queue.credential): queue.url
+            for queue in parse_inputs(settings.sqs_inputs)
         }
         self.credentials = CredentialCatalog(store, settings.node_identity, inputs)
         self.secret_gate = SecretGate(self.vault.external, self.credentials)
@@ -170,8 +171,10 @@ class OutboundComponents:
         if first:
             self.sqs_consumers += make_consumers(settings.sqs_inputs, self.authenticated, services)
             tasks += (
-                MaintenanceTask(name=f"sqs {one.queue.url}", interval=one.interval, step=one.step)
-                for one in self.sqs_consumers
+                MaintenanceTask(
+                    name=f"sqs {consumer.queue.url}", interval=consumer.interval, step=consumer.step
+                )
+                for consumer in self.sqs_consumers
             )
         if settings.watchdog_url:
             watchdog = Watchdog(

@@ -74,7 +74,9 @@ class Connection:
         authority = f"{name}:{port}" if url.port else name
         self._target, self._headers = url.path, {"Host": authority}
         variables = (f"{url.scheme}_proxy", "all_proxy")
-        if any(os.environ.get(one) or os.environ.get(one.upper()) for one in variables):
+        if any(
+            os.environ.get(variable) or os.environ.get(variable.upper()) for variable in variables
+        ):
             from tocsin.standalone.proxy import find_proxy
 
             proxy = find_proxy(self.address)
@@ -137,7 +139,9 @@ class Connection:
             status = parse_status(read_line())
             fields = {
                 name: value.strip()
-                for name, _, value in (one.lower().partition(b":") for one in iter(read_line, b""))
+                for name, _, value in (
+                    line.lower().partition(b":") for line in iter(read_line, b"")
+                )
             }
         body = b""
         reusable = fields.get(b"connection") != b"close"

@@ -36,7 +36,10 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def render(documents: Sequence[Document]) -> list[dict[str, Any]]:
         counts = await context.services.limits.count_jobs()
-        items = [document_json(one) | {"jobs": counts.get(one.name, 0)} for one in documents]
+        items = [
+            document_json(document) | {"jobs": counts.get(document.name, 0)}
+            for document in documents
+        ]
         for item in items:
             del item["enabled"]
         return items

@@ -85,7 +85,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             "monitors_down": monitors.healths.get(Health.DOWN, 0),
             "open_incidents": await incidents.count_open() if newest else 0,
             "undeliverable_incidents": len(await incidents.list_undeliverable()) if newest else 0,
-            "incidents": [incident_json(one, silences[one.state.id]) for one in newest],
+            "incidents": [incident_json(view, silences[view.state.id]) for view in newest],
         }
 
     @app.get(

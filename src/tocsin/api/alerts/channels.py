@@ -46,7 +46,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     async def render(channels: Sequence[Document]) -> list[dict[str, Any]]:
         service = context.services.channels
         states = await service.delivery_states(channels)
-        return [channel_json(service.redacted(one), states[one.name]) for one in channels]
+        return [
+            channel_json(service.redacted(channel), states[channel.name]) for channel in channels
+        ]
 
     add_document_routes(
         app,

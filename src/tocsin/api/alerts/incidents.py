@@ -101,7 +101,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         )
         page, last = found.items, found.next_id
         active = await silences(request).list_for_incidents(page)
-        items = (incident_json(one, active[one.state.id]) for one in page)
+        items = (incident_json(view, active[view.state.id]) for view in page)
         return await concealed_response(
             context, request, items_json(items, id_cursor(last, "incidents"))
         )

@@ -42,7 +42,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def incident_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
         state, subjects = await services.incidents.with_scope(scope).get_with_all_subjects(ref)
-        down = [one for one in subjects if state.open and one.recovered_at is None]
+        down = [subject for subject in subjects if state.open and subject.recovered_at is None]
         return f"incident-{state.number}", down
 
     async def job_subjects(scope: CallerScope, ref: str) -> tuple[str, Sequence[Subject]]:
@@ -69,7 +69,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             scope = get_caller_scope(request)
             label, subjects = await find(scope, ref)
             created = await services.quick_silences.with_scope(scope).start(label, subjects, data)
-            items = (silence_json(one, context.now()) for one in created)
+            items = (silence_json(silence, context.now()) for silence in created)
             return json_response(items_json(items, None), 201)
 
     add_silence_route("incident", "Silence what is down in an incident", incident_subjects)
@@ -96,7 +96,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         query: Annotated[SubjectIds, Query()], request: Request
     ) -> Response:
         jobs, monitors = (
-            [one.lower() for one in ids if looks_like_uuid(one)]
+            [text.lower() for text in ids if looks_like_uuid(text)]
             for ids in (query.job, query.monitor)
         )
         service = services.active_silences.with_scope(get_caller_scope(request))

@@ -41,7 +41,7 @@ def incident_json(
         "undeliverable": state.undeliverable,
         "muted": state.muted,
         "suppressed": state.silenced,
-        "silences": [active_silence_json(one) for one in silences],
+        "silences": [active_silence_json(silence) for silence in silences],
         "told_at": format_optional(state.notified_at),
         "subject_count": state.subjects,
         "down_count": state.down,
@@ -135,7 +135,7 @@ def alerting_json(
         ],
         "problem_count": len(problems),
         "problems": [
-            _problem_json(one, sees_all=sees_all) for one in problems[:MAX_LISTED_SUBJECTS]
+            _problem_json(problem, sees_all=sees_all) for problem in problems[:MAX_LISTED_SUBJECTS]
         ],
     }
 

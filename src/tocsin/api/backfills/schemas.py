@@ -253,11 +253,11 @@ def backfill_json(view: BackfillView) -> BackfillOut:
         "waiting_for": None if backfill.waiting_for is None else backfill.waiting_for.description,
         "failures": [
             {
-                "fire_time": format_instant(one.fire_time),
-                "execution_id": one.execution_id,
-                "error": one.error,
+                "fire_time": format_instant(failure.fire_time),
+                "execution_id": failure.execution_id,
+                "error": failure.error,
             }
-            for one in backfill.failures
+            for failure in backfill.failures
         ],
         "dismissed": backfill.dismissed,
         "created_at": format_instant(backfill.created_at),

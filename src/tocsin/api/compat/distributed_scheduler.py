@@ -72,8 +72,8 @@ _STATUSES = {
 def error_body(text: str, errors: Sequence[Mapping[str, Any]]) -> object:
     """Build an error body with per-field details."""
     details = [
-        {"path": one["field"].split("."), "message": one["message"], "code": one["code"]}
-        for one in errors
+        {"path": error["field"].split("."), "message": error["message"], "code": error["code"]}
+        for error in errors
     ]
     return {"success": False, "error": text, **({"details": details} if details else {})}
 
@@ -139,7 +139,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
         job = (await jobs.find(schedule_id)).job
         now = context.now()
         return _success_response(
-            [execution_json(one, now) for one in await jobs.executions(limit, job=job)]
+            [execution_json(execution, now) for execution in await jobs.executions(limit, job=job)]
         )
 
     @router.get("/health")
@@ -243,8 +243,10 @@ def _parse_schedule(body: RequestFields) -> tuple[Callable[[dict[str, Any]], Non
         if agent is not None or headers is not None:
             sent = target.get("headers", {})
             if headers is not None:
-                sent = {one: escape_placeholders(value) for one, value in headers.items()}
-            others = {one: value for one, value in sent.items() if one.lower() != _AGENT.lower()}
+                sent = {header: escape_placeholders(value) for header, value in headers.items()}
+            others = {
+                header: value for header, value in sent.items() if header.lower() != _AGENT.lower()
+            }
             target["headers"] = {**others, _AGENT: escape_placeholders(metadata.get("agentId", ""))}
         for field, value in (policy or {}).items():
             if value is not None:

@@ -33,12 +33,12 @@ def translate_field_errors(field_names: Mapping[str, str]) -> Iterator[None]:
     except InvalidInput as error:
         problems = [
             replace(
-                one,
-                field=_dialect_field_name(one.field, field_names),
+                problem,
+                field=_dialect_field_name(problem.field, field_names),
                 # Tocsin's message mentions fields that these clients lack.
-                message="has no time to come" if one.field == "schedule" else one.message,
+                message="has no time to come" if problem.field == "schedule" else problem.message,
             )
-            for one in error.problems
+            for problem in error.problems
         ]
         raise InvalidInput(list(dict.fromkeys(problems))) from None
 
@@ -97,7 +97,9 @@ class _ErrorRewriter:
         # HEAD responses have no body.
         body = self._translate_body() if self._body else b""
         headers = [
-            one for one in start["headers"] if one[0] not in {b"content-type", b"content-length"}
+            header
+            for header in start["headers"]
+            if header[0] not in {b"content-type", b"content-length"}
         ]
         headers += [
             (b"content-type", JSON.encode()),
@@ -109,8 +111,8 @@ class _ErrorRewriter:
 
     def _translate_body(self) -> bytes:
         problem = orjson.loads(self._body)
-        errors = [one for one in problem["errors"] if one["field"]]
-        text = "; ".join(f"{one['field']}: {one['message']}" for one in errors)
+        errors = [error for error in problem["errors"] if error["field"]]
+        text = "; ".join(f"{error['field']}: {error['message']}" for error in errors)
         return orjson.dumps(self._formatter(text or problem["detail"], errors))
 
 

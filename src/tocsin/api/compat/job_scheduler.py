@@ -119,7 +119,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
         newest = await scoped(request).executions(
             _MAX_CANCELLED, job=job, states=(State.CANCELLED,)
         )
-        cancelled = sum(one.fire_time >= summary.since for one in newest)
+        cancelled = sum(execution.fire_time >= summary.since for execution in newest)
         not_run = summary.counts[State.SKIPPED] + summary.counts[State.CANCELLED] - cancelled
         mean = summary.duration.mean
         return json_response(
@@ -143,7 +143,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
         job = (await jobs.find(job_id)).job
         found = await jobs.executions(limit, job=job)
         return json_response(
-            {"jobId": job.id, "executions": [execution_json(one, now) for one in found]}
+            {"jobId": job.id, "executions": [execution_json(execution, now) for execution in found]}
         )
 
     @router.get("/executions")
@@ -152,7 +152,12 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
         now = context.now()
         found = await scoped(request).executions(limit)
         return json_response(
-            {"executions": [{**execution_json(one, now), "jobId": one.job_id} for one in found]}
+            {
+                "executions": [
+                    {**execution_json(execution, now), "jobId": execution.job_id}
+                    for execution in found
+                ]
+            }
         )
 
     @router.get("/metrics")
@@ -160,11 +165,11 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
     async def get_metrics(request: Request) -> Response:
         jobs = scoped(request)
         scheduled = await jobs.render_all(next_execution_json)
-        active = [one for one in scheduled if one is not None]
+        active = [fire_time for fire_time in scheduled if fire_time is not None]
         overview = await stats.with_scope(get_caller_scope(request)).overview(DAY, next_fires=0)
         counters = overview.stats.totals
         newest = await jobs.executions(_DRIFT_SAMPLES)
-        drifts = [late for one in newest if (late := lateness(one)) is not None]
+        drifts = [late for execution in newest if (late := lateness(execution)) is not None]
         return json_response(
             {
                 "scheduler": {

@@ -177,7 +177,7 @@ class DialectJobs:
         found: list[Execution] = []
         while True:
             page = await self._executions.page(query)
-            found += (one for one in page.items if not _is_cancelled_by_job_change(one))
+            found += (view for view in page.items if not _is_cancelled_by_job_change(view))
             if len(found) >= query.limit or page.next is None:
                 return found[: query.limit]
             query = replace(query, cursor=page.next)

@@ -8,7 +8,8 @@ from tocsin.api.http.routing import LenientRoute
 from tocsin.domain.compat import ROOT
 
 DIALECTS = {
-    one.NAME: one for one in (distributed_scheduler, job_scheduler, scheduled_db, task_scheduler)
+    dialect.NAME: dialect
+    for dialect in (distributed_scheduler, job_scheduler, scheduled_db, task_scheduler)
 }
 
 ERROR_FORMATTERS = {name: dialect.error_body for name, dialect in DIALECTS.items()}

@@ -108,13 +108,13 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
     async def get_log(request: Request) -> Response:
         jobs = scoped(request)
         ran = await jobs.executions(_MAX_LOG_LINES, states=(State.SUCCEEDED,))
-        by_id = await jobs.service.find_by_ids(list({one.job_id for one in ran}))
+        by_id = await jobs.service.find_by_ids(list({execution.job_id for execution in ran}))
         return json_response(
             [
-                f"{format_instant(one.fire_time)} "
-                f"{get_task_description(by_id[one.job_id], one.job_version)}"
-                for one in reversed(ran)
-                if one.job_id in by_id
+                f"{format_instant(execution.fire_time)} "
+                f"{get_task_description(by_id[execution.job_id], execution.job_version)}"
+                for execution in reversed(ran)
+                if execution.job_id in by_id
             ]
         )
 

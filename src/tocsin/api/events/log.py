@@ -336,7 +336,7 @@ class EventLog:
         unknown = sorted(ids - visibility.keys())
         if unknown:
             seen = await visible(unknown)
-            visibility.update((one, one in seen) for one in unknown)
+            visibility.update((event_id, event_id in seen) for event_id in unknown)
 
     def _events(self, position: int, end: int) -> Iterator[tuple[int, Event]]:
         """Yield the number and content of each buffered event from ``position`` up to ``end``."""

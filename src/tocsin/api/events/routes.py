@@ -105,7 +105,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         summary="Stream job and execution events (server-sent events)",
         description="Resumes after `Last-Event-ID`. If that event is unknown, the "
         "first event is `reset`: reload your data and continue.\n\n"
-        f"Types: {', '.join(f'`{one}`' for one in TYPES)}, `reset`.",
+        f"Types: {', '.join(f'`{event_type}`' for event_type in TYPES)}, `reset`.",
         response_class=EventStream,
         responses=response_docs(200, None, "An endless event stream"),
         openapi_extra=request_docs(headers=[LAST_EVENT_ID]),

@@ -52,7 +52,7 @@ def summary_json(execution: Execution) -> ExecutionSummary:
     if execution.is_repair:
         summary["repair"] = True
     if execution.context is not None and (wait := execution.context.wait) is not None:
-        summary["parents"] = [_need_json(one) for one in wait.needs]
+        summary["parents"] = [_need_json(need) for need in wait.needs]
         if execution.awaits_parents and wait.until:
             summary["wait_until"] = format_instant(wait.until)
     return summary

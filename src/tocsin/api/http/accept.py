@@ -12,7 +12,10 @@ def _find_q_value(accept: str, media: str) -> float | None:
     ranges = {}
     for part in accept.lower().split(","):
         name, *parameters = (chunk.strip() for chunk in part.split(";"))
-        ranges[name] = next((_parse_q_value(one[2:]) for one in parameters if one[:2] == "q="), 1.0)
+        ranges[name] = next(
+            (_parse_q_value(parameter[2:]) for parameter in parameters if parameter[:2] == "q="),
+            1.0,
+        )
     for name in (media, media.partition("/")[0] + "/*", "*/*"):
         if name in ranges:
             return ranges[name]

@@ -46,8 +46,9 @@ def prefers_minimal(request: Request) -> bool:
     """Return whether the request has ``Prefer: return=minimal`` (RFC 7240)."""
     header = ",".join(request.headers.getlist("prefer"))
     return any(
-        one.partition(";")[0].replace(" ", "").lower() in {"return=minimal", 'return="minimal"'}
-        for one in header.split(",")
+        preference.partition(";")[0].replace(" ", "").lower()
+        in {"return=minimal", 'return="minimal"'}
+        for preference in header.split(",")
     )
 
 

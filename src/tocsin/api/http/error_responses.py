@@ -128,7 +128,7 @@ def problem_response(
         "detail": detail,
         "code": code,
         "errors": [
-            {"field": one.field, "message": one.message, "code": one.code} for one in errors
+            {"field": error.field, "message": error.message, "code": error.code} for error in errors
         ],
     }
     return Response(orjson.dumps(body), status, dict(headers or {}), MEDIA_TYPE)
@@ -193,7 +193,7 @@ def internal_error_response() -> Response:
 
 
 def _validation_response(errors: Sequence[FieldProblem]) -> Response:
-    taken = bool(errors) and all(one.code == "name_taken" for one in errors)
+    taken = bool(errors) and all(error.code == "name_taken" for error in errors)
     first = errors[0] if errors else None
     if first is None:
         detail = "the request is not valid"
@@ -232,7 +232,7 @@ def install_error_handlers(app: FastAPI, rejected: Callable[[str], None]) -> Non
     @app.exception_handler(RequestValidationError)
     async def on_invalid_parameters(_: Request, error: RequestValidationError) -> Response:
         errors = error.errors()[:MAX_PROBLEMS]
-        return _validation_response([_parameter_problem(one) for one in errors])
+        return _validation_response([_parameter_problem(error) for error in errors])
 
     @app.exception_handler(HTTPException)
     async def on_http_error(request: Request, error: HTTPException) -> Response:

@@ -116,7 +116,7 @@ def request_docs(
             "content": dict.fromkeys(media, content),
         }
     if headers:
-        extra["parameters"] = [dict(one) for one in headers]
+        extra["parameters"] = [dict(header) for header in headers]
     return extra
 
 

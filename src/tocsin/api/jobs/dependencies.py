@@ -58,15 +58,19 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         found = await jobs.list_relatives(ref)
         # A job is completed only when its last run has ended.
         finishing = {
-            one.id: (await jobs.get(one.id)).status
-            for one in found.children
-            if one.status is JobStatus.COMPLETED
+            child.id: (await jobs.get(child.id)).status
+            for child in found.children
+            if child.status is JobStatus.COMPLETED
         }
         body: DependenciesOut = {
             "parents": [_parent_json(entry, parent) for entry, parent in found.parents],
             "children": [
-                {"id": one.id, "name": one.name, "status": finishing.get(one.id, one.status)}
-                for one in found.children
+                {
+                    "id": child.id,
+                    "name": child.name,
+                    "status": finishing.get(child.id, child.status),
+                }
+                for child in found.children
             ],
             "more_children": found.more_children,
         }

@@ -76,7 +76,7 @@ def job_status_json(state: JobState) -> JobStatusOut:
         "paused_until": format_optional(job.paused_until),
         "skipped_fire_at": format_optional(state.view.skipped_fire_at),
         "live": {
-            "items": [summary_json(one) for one in state.live.items],
+            "items": [summary_json(item) for item in state.live.items],
             "more": state.live.next is not None,
         },
         "last_execution": _optional_summary(state.view.last_execution),
@@ -101,8 +101,8 @@ def preview_json(preview: Preview) -> PreviewOut:
             for fire in preview.fires
         ],
         "errors": [
-            {"field": one.field, "message": one.message, "code": one.code}
-            for one in preview.problems
+            {"field": problem.field, "message": problem.message, "code": problem.code}
+            for problem in preview.problems
         ],
     }
 

@@ -315,6 +315,6 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
 def _warn_of_echoed_fields(request: Request, definitions: object) -> None:
     """Warn that a definition does not change a job's pause or skip."""
-    for one in definitions if isinstance(definitions, list) else ():
-        if isinstance(one, dict) and not ECHOED.isdisjoint(one):
-            ignore_fields(request, ECHOED.intersection(one))
+    for definition in definitions if isinstance(definitions, list) else ():
+        if isinstance(definition, dict) and not ECHOED.isdisjoint(definition):
+            ignore_fields(request, ECHOED.intersection(definition))

@@ -221,7 +221,7 @@ class JobStreamResponse(Response):
         try:
             while lines:
                 stored, outcomes = lines, await storing
-                failed = any(isinstance(one, StoreError) for one in outcomes)
+                failed = any(isinstance(outcome, StoreError) for outcome in outcomes)
                 lines = [] if failed else await self._next_batch()
                 storing = asyncio.create_task(self._jobs.store(lines))
                 await self._send_results(send, stored, outcomes)

@@ -119,7 +119,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             tags=query.getlist("tag"), slug=query.get("slug") or None
         )
         rendering = await render_context(request)
-        return json_response({"checks": [check_json(one, rendering) for one in listed]})
+        return json_response({"checks": [check_json(check, rendering) for check in listed]})
 
     @requires(Action.DEFINE)
     async def create_check(request: Request) -> Response:
@@ -148,37 +148,37 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     @requires(Action.PAUSE)
     async def pause_check(request: Request) -> Response:
-        one, data = await find_check(request), await read_unused_fields(request)
-        paused = await monitors(request).pause(one.monitor.id)
+        check, data = await find_check(request), await read_unused_fields(request)
+        paused = await monitors(request).pause(check.monitor.id)
         return await check_response(request, paused, sent=data)
 
     @requires(Action.RESUME)
     async def resume_check(request: Request) -> Response:
-        one, data = await find_check(request), await read_unused_fields(request)
-        if one.state.health is not Health.PAUSED:
+        check, data = await find_check(request), await read_unused_fields(request)
+        if check.state.health is not Health.PAUSED:
             return json_response({"error": "check is not paused"}, 409)
-        resumed = await monitors(request).resume(one.monitor.id)
+        resumed = await monitors(request).resume(check.monitor.id)
         return await check_response(request, resumed, sent=data)
 
     @requires(Action.READ)
     async def list_pings(request: Request) -> Response:
-        one = await find_check(request)
+        check = await find_check(request)
         _, history = await monitors(request).reports(
-            one.monitor.id, limit=REPORTS_KEPT, before=None
+            check.monitor.id, limit=REPORTS_KEPT, before=None
         )
-        return json_response({"pings": pings_json(one, history, await render_context(request))})
+        return json_response({"pings": pings_json(check, history, await render_context(request))})
 
     @requires(Action.READ)
     async def get_body(request: Request) -> Response:
-        one = await find_check(request)
+        check = await find_check(request)
         number = request.path_params["number"]
-        index = one.reports - int(number) if number.isdecimal() and len(number) < 16 else -1
+        index = check.reports - int(number) if number.isdecimal() and len(number) < 16 else -1
         if not 0 <= index < REPORTS_KEPT:
             raise NotFound("not found")
-        _, history = await monitors(request).reports(one.monitor.id, limit=index + 1, before=None)
+        _, history = await monitors(request).reports(check.monitor.id, limit=index + 1, before=None)
         if len(history) <= index:
             raise NotFound("not found")
-        content = await monitors(request).get_report_body(one.monitor.id, history[index].id)
+        content = await monitors(request).get_report_body(check.monitor.id, history[index].id)
         headers = {"Content-Disposition": "attachment", "X-Content-Type-Options": "nosniff"}
         return Response(content, media_type="text/plain", headers=headers)
 
@@ -187,9 +187,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         start, end, last = (
             _read_seconds_parameter(request, name) for name in ("start", "end", "seconds")
         )
-        one = await find_check(request)
+        check = await find_check(request)
         changes = await monitors(request).transitions(
-            one.monitor.id, limit=REPORTS_KEPT, before=None
+            check.monitor.id, limit=REPORTS_KEPT, before=None
         )
         since = max(
             0 if start is None else start * SECOND,
@@ -205,8 +205,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return json_response(
             {
                 "channels": [
-                    {"id": ids[one.name], "name": one.name, "kind": one.data["kind"]}
-                    for one in listed
+                    {"id": ids[channel.name], "name": channel.name, "kind": channel.data["kind"]}
+                    for channel in listed
                 ]
             }
         )
@@ -216,7 +216,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         base = (await render_context(request)).badges
         if base is None:
             return json_response({"badges": {}})
-        tags = {tag for one in await check_service(request).list() for tag in one.monitor.spec.tags}
+        tags = {
+            tag for check in await check_service(request).list() for tag in check.monitor.spec.tags
+        }
         return json_response(
             {
                 "badges": {

@@ -60,8 +60,8 @@ def monitor_gauges(monitors: Iterable[MonitorWithState], now: int) -> Sequence[M
         "Unix time of the last success",
         labels=["monitor"],
     )
-    for one in monitors:
-        name, state = one.monitor.name, one.state
+    for monitor in monitors:
+        name, state = monitor.monitor.name, monitor.state
         health = state.health_at(now)
         up.add_metric([name, health.value], health is not Health.DOWN)
         if state.duration is not None:

@@ -134,7 +134,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             )
         )
         base = ping_base_url(request)
-        rendered = (monitor_json(one, now, ping_base=base) for one in page.items)
+        rendered = (monitor_json(current, now, ping_base=base) for current in page.items)
         return json_response(items_json(rendered, encode_cursor(page.next, order)))
 
     @app.get(
@@ -316,5 +316,5 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         found = await scoped(request).transitions(ref, limit=parameters.limit + 1, before=before)
         page = found[: parameters.limit]
         next_cursor = page[-1][0] if len(found) > len(page) else None
-        rendered = (transition_json(one, change) for one, change in page)
+        rendered = (transition_json(monitor, change) for monitor, change in page)
         return json_response(items_json(rendered, id_cursor(next_cursor, "transitions")))

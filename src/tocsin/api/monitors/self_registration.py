@@ -105,7 +105,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
     @requires(Action.READ)
     @warn_of_unknown_parameters()
     async def list_schedulers(request: Request) -> Response:
-        return json_response([scheduler_json(one) for one in await scoped(request).list()])
+        return json_response([scheduler_json(program) for program in await scoped(request).list()])
 
     @app.get(
         f"{_ONE}/history",
@@ -120,7 +120,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         limit: Annotated[int, Query(ge=1, description=f"{MAX_HISTORY:,} at most are kept.")] = 50,
     ) -> Response:
         found, reports = await scoped(request).history(scheduler_id, min(limit, MAX_HISTORY))
-        return json_response([scheduler_report_json(found, one) for one in reports])
+        return json_response([scheduler_report_json(found, report) for report in reports])
 
     @app.get(
         _ONE,

@@ -21,9 +21,9 @@ def pool_wait_json(wait: PoolWait) -> PoolWaitOut:
     return {
         "pool": wait.pool,
         "reason": wait.reason,
-        "description": describe_wait(wait.reason, [one.job_name for one in wait.holders]),
+        "description": describe_wait(wait.reason, [holder.job_name for holder in wait.holders]),
         "since": format_instant(wait.since),
         "held_until": format_optional(wait.held_until),
         "position": wait.position,
-        "holders": [pool_entry_json(one) for one in wait.holders],
+        "holders": [pool_entry_json(holder) for holder in wait.holders],
     }

@@ -42,7 +42,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
 
     async def render(documents: Sequence[Document]) -> list[dict[str, Any]]:
         usage = await context.services.pools.usage(documents[0].namespace) if documents else {}
-        return [_pool_json(one, usage.get(one.name, PoolUsage())) for one in documents]
+        return [
+            _pool_json(document, usage.get(document.name, PoolUsage())) for document in documents
+        ]
 
     add_document_routes(
         app,
@@ -103,7 +105,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         running, waiting = await scoped(request).running_and_waiting(name, limit)
         return json_response(
             {
-                "running": [pool_entry_json(one) for one in running],
-                "waiting": [pool_entry_json(one) for one in waiting],
+                "running": [pool_entry_json(entry) for entry in running],
+                "waiting": [pool_entry_json(entry) for entry in waiting],
             }
         )

@@ -31,8 +31,8 @@ def report_json(report: ReliabilityReport, limit: int) -> dict[str, object]:
         "complete": report.complete,
         **comparison_json(report.current, report.previous),
         "days": [
-            {"date": format_day(day), "figures": stats_by_name(one) if one.has_data else None}
-            for day, one in report.days.items()
+            {"date": format_day(day), "figures": stats_by_name(stats) if stats.has_data else None}
+            for day, stats in report.days.items()
         ],
         "rows": [row_json(row, period) for row in report.rows[:limit]],
         "row_count": len(report.rows),

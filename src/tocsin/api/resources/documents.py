@@ -89,7 +89,7 @@ def add_document_routes(
     # An owner lists thousands of names.
     is_owner = kind is DocumentKind.OWNER
     limit = context.body_limits.batch if is_owner else context.body_limits.body
-    body, one, many = schemas
+    body, single, many = schemas
     prefix = f"/api/v1/{plural(kind)}"
     title = kind.capitalize()
 
@@ -130,7 +130,7 @@ def add_document_routes(
         f"{prefix}/{{name}}",
         summary=f"Get a {kind}",
         operation_id=f"get{title}",
-        responses=response_docs(200, one, f"The {kind}", 404),
+        responses=response_docs(200, single, f"The {kind}", 404),
     )
     @requires(Action.READ, all_tags=True)
     async def get_document(name: DocumentRef, request: Request) -> Response:
@@ -144,7 +144,7 @@ def add_document_routes(
         summary=f"Create or replace a {kind}",
         operation_id=f"put{title}",
         responses=response_docs(
-            200, one, f"The updated {kind}", 409, 412, 507, also={201: f"The new {kind}"}
+            200, single, f"The updated {kind}", 409, 412, 507, also={201: f"The new {kind}"}
         ),
         openapi_extra=request_docs(body, example, headers=[IF_MATCH]),
     )
@@ -189,7 +189,7 @@ def add_document_routes(
         status_code=201,
         summary=f"Create a {kind}",
         operation_id=f"create{title}",
-        responses=response_docs(201, one, f"The new {kind}", 409, 507),
+        responses=response_docs(201, single, f"The new {kind}", 409, 507),
         openapi_extra=request_docs(body, {"name": "ops", **example}),
     )
     @write_permission

@@ -130,7 +130,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         work: dict[str, object] = {
             "offers": found.offers,
             "upcoming": found.upcoming,
-            "unconfirmed": [{"id": id_, "claim": one} for id_, one in found.unconfirmed.items()],
+            "unconfirmed": [
+                {"id": id_, "claim": claim} for id_, claim in found.unconfirmed.items()
+            ],
         }
         if "schedules" in body:  # After the poll, which refuses a copy of the runner.
             complete = body.get("schedules_complete", False)

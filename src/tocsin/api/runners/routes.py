@@ -88,29 +88,29 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         running = await context.services.command_runs.running_by_runner(scope)
         return [
             {
-                "name": one.name,
-                "labels": one.labels,
-                "allow_schedules": one.allow_schedules,
-                "revision": one.revision,
-                "status": one.status(now),
-                "created_at": format_instant(one.created_at),
-                "last_seen_at": one.last_seen_at and format_instant(one.last_seen_at),
-                "hostname": one.host.hostname,
-                "instance": one.host.instance,
-                "clones": clone_hosts(one, now),
-                "clock_offset_ms": one.host.clock_offset,
-                "version": one.host.version,
-                "commands": one.host.commands,
-                "free_form": one.host.free_form,
-                "config_error": mask_credentials(one.host.config_error),
-                "drained": one.drained,
-                "drained_at": one.drained_at and format_instant(one.drained_at),
+                "name": runner.name,
+                "labels": runner.labels,
+                "allow_schedules": runner.allow_schedules,
+                "revision": runner.revision,
+                "status": runner.status(now),
+                "created_at": format_instant(runner.created_at),
+                "last_seen_at": runner.last_seen_at and format_instant(runner.last_seen_at),
+                "hostname": runner.host.hostname,
+                "instance": runner.host.instance,
+                "clones": clone_hosts(runner, now),
+                "clock_offset_ms": runner.host.clock_offset,
+                "version": runner.host.version,
+                "commands": runner.host.commands,
+                "free_form": runner.host.free_form,
+                "config_error": mask_credentials(runner.host.config_error),
+                "drained": runner.drained,
+                "drained_at": runner.drained_at and format_instant(runner.drained_at),
                 "running": [
                     {"execution_id": run.id, "job_id": run.job_id, "job_name": run.job_name}
-                    for run in running.get(one.name, ())
+                    for run in running.get(runner.name, ())
                 ],
             }
-            for one in runners
+            for runner in runners
         ]
 
     @app.get(

@@ -80,7 +80,7 @@ class FastPath:
 @lru_cache(maxsize=32)
 def _render_head(response: StaticResponse, scheme: str, *server_headers: Header) -> bytes:
     headers = (*server_headers, *security_headers(response.headers, path="", scheme=scheme))
-    return STATUS_LINE[response.status] + b"".join(b"%b: %b\r\n" % one for one in headers)
+    return STATUS_LINE[response.status] + b"".join(b"%b: %b\r\n" % header for header in headers)
 
 
 async def _noop_app(*_: object) -> None:

@@ -65,7 +65,7 @@ class Server(uvicorn.Server):
         super().__init__(config)
         self._max_connections = max_connections
         self._max_per_address = max(1, max_connections // 2)
-        self._trusted = [ip_network(one) for one in trusted]
+        self._trusted = [ip_network(network) for network in trusted]
         self._on_rejected = on_rejected
         self._fast_path = fast_path
         self._logged_at = -LOG_INTERVAL

@@ -106,7 +106,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
             found = await public_monitors(namespace).find(name)
             named = [found] if found is not None and found.monitor.name == name else []
             counted = HealthCount(
-                healths={_displayed_health(one, context.now()): 1 for one in named}
+                healths={_displayed_health(entry, context.now()): 1 for entry in named}
             )
         if not counted.total and name != ALL:
             raise RequestRejected(404, "not_found", "no monitor has this name, and none this tag")
@@ -154,9 +154,9 @@ def _format_page_title(counted: HealthCount) -> str:
 
 def _render_page(listed: Sequence[MonitorWithState], counted: HealthCount, now: Millis) -> str:
     title, rows = _format_page_title(counted), []
-    for one in sorted(listed, key=lambda one: _displayed_health(one, now) is not Health.DOWN):
-        text, light, dark = _HEALTH_STYLES[_displayed_health(one, now)]
-        name = escape(one.monitor.spec.title or one.monitor.name)
+    for entry in sorted(listed, key=lambda entry: _displayed_health(entry, now) is not Health.DOWN):
+        text, light, dark = _HEALTH_STYLES[_displayed_health(entry, now)]
+        name = escape(entry.monitor.spec.title or entry.monitor.name)
         style = f"color: light-dark({light}, {dark})"
         rows.append(f'<li><span>{name}</span><span style="{style}">{text}</span></li>')
     if counted.total > len(listed):

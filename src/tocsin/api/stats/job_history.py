@@ -35,7 +35,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         scope = get_caller_scope(request)
         seen = await jobs.with_scope(scope).find_by_ids(parameters.job)
         found = await insights.with_scope(scope).recent_executions(
-            [one for one in parameters.job if one in seen], parameters.count
+            [job_id for job_id in parameters.job if job_id in seen], parameters.count
         )
         return json_response(recent_executions_json(found))
 

@@ -75,22 +75,22 @@ class CalendarOut(TypedDict):
 
 def recent_executions_json(found: Sequence[RecentExecutions]) -> RecentOut:
     """Render the recent results of several jobs."""
-    return {"items": [_job_summary(one) for one in found]}
+    return {"items": [_job_summary(recent) for recent in found]}
 
 
-def _job_summary(one: RecentExecutions) -> JobRecentOut:
+def _job_summary(recent: RecentExecutions) -> JobRecentOut:
     return {
-        "job_id": one.job_id,
+        "job_id": recent.job_id,
         "executions": [
-            _execution_summary(execution, waiting=execution.id in one.waiting)
-            for execution in one.executions
+            _execution_summary(execution, waiting=execution.id in recent.waiting)
+            for execution in recent.executions
         ],
-        "success_ratio": success_ratio(one.succeeded, one.failed, one.missed),
+        "success_ratio": success_ratio(recent.succeeded, recent.failed, recent.missed),
         "duration_ms": {
-            "p50": one.duration.p50,
-            "p95": one.duration.p95,
-            "p99": one.duration.p99,
-            "max": one.duration.max,
+            "p50": recent.duration.p50,
+            "p95": recent.duration.p95,
+            "p99": recent.duration.p99,
+            "max": recent.duration.max,
         },
     }
 
@@ -124,15 +124,15 @@ def calendar_json(
         "successes_since": format_instant(successes_since),
         "items": [
             {
-                "date": one.day.isoformat(),
-                "succeeded": one.counts[State.SUCCEEDED],
-                "failed": one.counts[State.FAILED],
-                "cancelled": one.counts[State.CANCELLED],
-                "skipped": one.counts[State.SKIPPED],
-                "live": one.counts[State.PENDING] + one.counts[State.CLAIMED],
-                "more": one.more,
-                "any_failed": one.failed,
+                "date": day.day.isoformat(),
+                "succeeded": day.counts[State.SUCCEEDED],
+                "failed": day.counts[State.FAILED],
+                "cancelled": day.counts[State.CANCELLED],
+                "skipped": day.counts[State.SKIPPED],
+                "live": day.counts[State.PENDING] + day.counts[State.CLAIMED],
+                "more": day.more,
+                "any_failed": day.failed,
             }
-            for one in days
+            for day in days
         ],
     }

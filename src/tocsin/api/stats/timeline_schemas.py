@@ -138,11 +138,11 @@ def timeline_json(timeline: Timeline) -> TimelineOut:
         ],
         "fires": [
             {
-                "job_id": one.job.id,
-                "job_name": one.job.name,
-                "fire_time": format_instant(one.fire_time),
+                "job_id": fire.job.id,
+                "job_name": fire.job.name,
+                "fire_time": format_instant(fire.fire_time),
             }
-            for one in timeline.fires
+            for fire in timeline.fires
         ],
         "complete_since": format_instant(timeline.complete_since),
         "complete_until": format_instant(timeline.complete_until),

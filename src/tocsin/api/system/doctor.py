@@ -72,7 +72,7 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         results = {} if context.examine is None else await context.examine(send_test)
         return json_response(
             {
-                "ok": not any(one.findings for one in results.values()),
+                "ok": not any(result.findings for result in results.values()),
                 "node": context.node_name,
                 "time": format_instant(int(time.time() * SECOND)),
                 "checks": [result.to_json(name) for name, result in results.items()],

@@ -63,13 +63,13 @@ def stats_json(
         "minutes": [
             {
                 "minute": format_instant(minute),
-                "succeeded": one.succeeded,
-                "failed": one.failed,
-                "cancelled": one.cancelled,
-                "skipped": one.skipped,
-                "lateness_ms": _render_lateness(one),
+                "succeeded": bucket.succeeded,
+                "failed": bucket.failed,
+                "cancelled": bucket.cancelled,
+                "skipped": bucket.skipped,
+                "lateness_ms": _render_lateness(bucket),
             }
-            for minute, one in _merge_into_buckets(stats.minutes, step)
+            for minute, bucket in _merge_into_buckets(stats.minutes, step)
         ],
         "next_fires": [
             {"job_id": job.id, "job_name": job.name, "due": format_instant(due)}

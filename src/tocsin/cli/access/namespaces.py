@@ -40,7 +40,9 @@ def namespaces(
         print_json_lines(items)
         return
     table = ListTable("NAME", *counts, flexible=("NAME",), right=tuple(counts))
-    for one in items:
-        name = Text(one["name"], style="bold red" if one.get("open_incidents") else "bold")
-        table.add(name, *(f"{one[field]:,}" for field in counts.values()))
+    for namespace in items:
+        name = Text(
+            namespace["name"], style="bold red" if namespace.get("open_incidents") else "bold"
+        )
+        table.add(name, *(f"{namespace[field]:,}" for field in counts.values()))
     table.print()

@@ -80,7 +80,7 @@ def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
     if as_json:
         print_json_lines(items)
         return
-    source = ["SOURCE"] if any(one.get("source") for one in items) else []
+    source = ["SOURCE"] if any(secret.get("source") for secret in items) else []
     table = ListTable(
         "NAME",
         "UPDATED",
@@ -90,17 +90,17 @@ def list_secrets(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> No
         flexible=("NAME", *source),
         right=("VERSION", "USED BY"),
     )
-    for one in items:
+    for secret in items:
         table.add(
-            Text(one["name"], style="bold"),
-            one["updated_at"],
-            str(one["version"]),
-            f"{one['used_by']:,}",
-            *([Text(one["source"] or "stored")] if source else []),
+            Text(secret["name"], style="bold"),
+            secret["updated_at"],
+            str(secret["version"]),
+            f"{secret['used_by']:,}",
+            *([Text(secret["source"] or "stored")] if source else []),
         )
     table.print("there are no secrets; `tocsin secrets set NAME` makes one")
-    for one in items:
-        _warn_if_unavailable(one)
+    for secret in items:
+        _warn_if_unavailable(secret)
 
 
 @app.command("delete")

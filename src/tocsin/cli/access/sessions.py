@@ -22,9 +22,9 @@ def list_sessions(server: Server = DEFAULT_SERVER, as_json: AsJson = False) -> N
         print_json_lines(sessions)
         return
     now, table = now_ms(), ListTable("USER", "ADDRESS", "SIGNED IN", "EXPIRES", flexible=("USER",))
-    for one in sessions:
-        times = (format_relative_time(one[name], now) for name in ("created_at", "expires_at"))
-        table.add(one["user"], one["address"], *times)
+    for session in sessions:
+        times = (format_relative_time(session[name], now) for name in ("created_at", "expires_at"))
+        table.add(session["user"], session["address"], *times)
     table.print("nobody is signed in with a password or through single sign-on")
 
 

@@ -56,9 +56,9 @@ def create_channel(
     with connect(server) as client, errors_with_option_names(options):
         forms = {
             setting["name"]: setting["form"]
-            for one in client.call("GET", "/channel-kinds")["items"]
-            if one["kind"] == kind
-            for setting in one["settings"]
+            for item in client.call("GET", "/channel-kinds")["items"]
+            if item["kind"] == kind
+            for setting in item["settings"]
         }
         body = {"name": name, "kind": kind, "settings": _parse_settings(pairs, forms)}
         channel = client.call("POST", "/channels", body={**body, "default": default})

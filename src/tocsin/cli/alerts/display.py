@@ -100,10 +100,12 @@ def print_resource_table(kind: str, items: Sequence[Item]) -> None:
     """Print a table of channels, rules or similar resources, sorted by position and name."""
     headers, cells = _TABLES[kind]
     table = ListTable("NAME", *headers, flexible=(*reversed(headers), "NAME"))
-    for one in sorted(items, key=lambda one: (one.get("position", 0), one["name"])):
-        enabled = one.get("enabled", True)
-        name = one["name"] if enabled else f"{one['name']} (off)"
-        table.add(Text(name, style="bold" if enabled else "dim"), *cells(one))
+    for resource in sorted(
+        items, key=lambda resource: (resource.get("position", 0), resource["name"])
+    ):
+        enabled = resource.get("enabled", True)
+        name = resource["name"] if enabled else f"{resource['name']} (off)"
+        table.add(Text(name, style="bold" if enabled else "dim"), *cells(resource))
     command = "create" if kind == "channel" else "set"
     table.print(f"there are no {kind}s; see `tocsin {kind}s {command} --help`")
     for item in items:
@@ -116,58 +118,69 @@ def warn_if_unselected(name: str, response: Item) -> None:
         print_note(f"{name} receives no alerts: {reason}")
 
 
-def _format_channel_row(one: Item) -> Cells:
-    last = one["last_delivery"]
+def _format_channel_row(channel: Item) -> Cells:
+    last = channel["last_delivery"]
     if last is None:
         state = Text("none yet", style="dim")
     elif last["error"]:
         state = Text(single_line(f"failed: {last['error']}"), style="red")
     else:
         state = Text(f"arrived {format_relative_time(last['at'], now_ms())}")
-    return one["kind"], "yes" if one["default"] else "no", state
+    return channel["kind"], "yes" if channel["default"] else "no", state
 
 
-def _format_rule_row(one: Item) -> Cells:
-    recipients = "default" if one["channels"] is None else ", ".join(one["channels"]) or "nobody"
-    if escalation := one["escalate"]:
+def _format_rule_row(rule: Item) -> Cells:
+    recipients = "default" if rule["channels"] is None else ", ".join(rule["channels"]) or "nobody"
+    if escalation := rule["escalate"]:
         recipients += f"; {', '.join(escalation['channels'])} after {escalation['after']}"
-    options = [f"only {'/'.join(one['on'])}"] if one["on"] else []
-    if one["failures"] > 1:
-        options.append(f"{one['failures']} failures")
+    options = [f"only {'/'.join(rule['on'])}"] if rule["on"] else []
+    if rule["failures"] > 1:
+        options.append(f"{rule['failures']} failures")
     fields = ("late", "longest_run", "severity", "remind", "pause_after")
-    options += [f"{field.replace('_', ' ')} {one[field]}" for field in fields if one[field]]
-    if (percent := one.get("skipped_percent")) is not None:
+    options += [f"{field.replace('_', ' ')} {rule[field]}" for field in fields if rule[field]]
+    if (percent := rule.get("skipped_percent")) is not None:
         options.append(f"over {percent}% skipped")
-    if not one["recovered"]:
+    if not rule["recovered"]:
         options.append("no recoveries")
-    return _format_scope(one["when"]), recipients, ", ".join(options)
+    return _format_scope(rule["when"]), recipients, ", ".join(options)
 
 
-def _format_silence_row(one: Item) -> Cells:
-    if one["active"]:
-        state = f"ends {format_relative_time(one['until'], now_ms())}" if one["until"] else "active"
+def _format_silence_row(silence: Item) -> Cells:
+    if silence["active"]:
+        state = (
+            f"ends {format_relative_time(silence['until'], now_ms())}"
+            if silence["until"]
+            else "active"
+        )
     else:
         state = (
-            f"begins {format_relative_time(one['next_at'], now_ms())}" if one["next_at"] else "over"
+            f"begins {format_relative_time(silence['next_at'], now_ms())}"
+            if silence["next_at"]
+            else "over"
         )
-    return _format_scope(one["when"]), state, one["passes"] or "nothing", single_line(one["reason"])
+    return (
+        _format_scope(silence["when"]),
+        state,
+        silence["passes"] or "nothing",
+        single_line(silence["reason"]),
+    )
 
 
-def _format_board_row(one: Item) -> Cells:
-    error = Text(single_line(one.get("error") or ""), style="red")
-    return one["channel"], f"{one['window']} {one['timezone']}", _format_scope(one), error
+def _format_board_row(board: Item) -> Cells:
+    error = Text(single_line(board.get("error") or ""), style="red")
+    return board["channel"], f"{board['window']} {board['timezone']}", _format_scope(board), error
 
 
-def _format_digest_row(one: Item) -> Cells:
-    error = Text(single_line(one["error"] or ""), style="red")
-    following = format_relative_time(one["next_at"], now_ms())
-    return one["channel"], one["every"], _format_scope(one), following, error
+def _format_digest_row(digest: Item) -> Cells:
+    error = Text(single_line(digest["error"] or ""), style="red")
+    following = format_relative_time(digest["next_at"], now_ms())
+    return digest["channel"], digest["every"], _format_scope(digest), following, error
 
 
-def _format_credential_row(one: Item) -> Cells:
-    expiry = format_relative_time(one["expires_at"], now_ms())
-    error = Text(single_line(one["error"] or ""), style="red")
-    return one["type"], single_line(" ".join(one["origins"])), expiry, error
+def _format_credential_row(credential: Item) -> Cells:
+    expiry = format_relative_time(credential["expires_at"], now_ms())
+    error = Text(single_line(credential["error"] or ""), style="red")
+    return credential["type"], single_line(" ".join(credential["origins"])), expiry, error
 
 
 def _format_scope(when: Item) -> str:

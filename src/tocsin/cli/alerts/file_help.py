@@ -78,7 +78,9 @@ def _describe_fields(schema: Any, root: Any, parent: str = "") -> Iterator[str]:
 
 def _resolve(field: Any, root: Any) -> Any:
     """Return the schema of a field's value, without its ``null`` alternative and references."""
-    value = next((one for one in field.get("anyOf", ()) if one.get("type") != "null"), field)
+    value = next(
+        (variant for variant in field.get("anyOf", ()) if variant.get("type") != "null"), field
+    )
     return root["$defs"][value["$ref"].rpartition("/")[2]] if "$ref" in value else value
 
 
@@ -89,15 +91,17 @@ def _describe_channel_kinds() -> Iterator[str]:
     )
     for kind in all_kinds(apprise=True).values():
         rows = [
-            _format_row(one.name, _describe_setting(one), required=one.required)
-            for one in kind.settings
+            _format_row(setting.name, _describe_setting(setting), required=setting.required)
+            for setting in kind.settings
         ]
         yield "\n".join([f"{kind.name}: {kind.title}", *rows])
 
 
 def _describe_credential_types() -> Iterator[str]:
     rows = [
-        _format_row(name, ", ".join([*(f"{one}*" for one in required), *optional]), required=False)
+        _format_row(
+            name, ", ".join([*(f"{name}*" for name in required), *optional]), required=False
+        )
         for name, required, optional in fields_by_type()
         if required
     ]

@@ -60,15 +60,25 @@ def list_incidents(
     table = ListTable(
         "NO.", "SUBJECT", "SINCE", "STATE", "CAUSE", flexible=("CAUSE", "SUBJECT"), right=("NO.",)
     )
-    for one in items:
-        style = "dim" if one["closed_at"] else "bold red" if one["severity"] == "critical" else ""
-        first = one["subjects"][0] if one["subjects"] else {}
+    for incident in items:
+        style = (
+            "dim"
+            if incident["closed_at"]
+            else "bold red"
+            if incident["severity"] == "critical"
+            else ""
+        )
+        first = incident["subjects"][0] if incident["subjects"] else {}
         reason = first.get("error") or first.get("trouble", "").replace("_", " ")
         table.add(
-            str(one["number"]),
-            Text(incident_title(one), style=style),
-            format_age(one["opened_at"], now),
-            "closed" if one["closed_at"] else "acknowledged" if one["acknowledged_at"] else "open",
+            str(incident["number"]),
+            Text(incident_title(incident), style=style),
+            format_age(incident["opened_at"], now),
+            "closed"
+            if incident["closed_at"]
+            else "acknowledged"
+            if incident["acknowledged_at"]
+            else "open",
             single_line(reason),
         )
     table.print("nothing is down")
@@ -101,9 +111,11 @@ def close(ref: IncidentRef, note: Note = None, server: Server = DEFAULT_SERVER) 
     """Close an incident. Another failure opens a new one."""
     incident = _post_action(server, ref, "close", note_body(note))
     print_line(f"closed incident {incident['number']}: {incident_title(incident)}")
-    for one in incident.get("subjects", ()):
-        if not one.get("recovered_at") and (one.get("changed") or "").startswith(PAUSED_BY_RULE):
-            print_line(f"{one['name']} stays paused until you resume it")
+    for subject in incident.get("subjects", ()):
+        if not subject.get("recovered_at") and (subject.get("changed") or "").startswith(
+            PAUSED_BY_RULE
+        ):
+            print_line(f"{subject['name']} stays paused until you resume it")
 
 
 @app.command("silence")
@@ -119,8 +131,8 @@ def silence(
 ) -> None:
     """Silence the alerts of everything that is down in an incident."""
     body = {"duration": duration, "reason": reason}
-    for one in _post_action(server, ref, "silence", body)["items"]:
-        print_line(f"silenced until {one['ends_at']}: {one['name']}")
+    for created in _post_action(server, ref, "silence", body)["items"]:
+        print_line(f"silenced until {created['ends_at']}: {created['name']}")
 
 
 @app.command("retry")

@@ -120,8 +120,13 @@ def channel_history(
         print_json_lines(items)
         return
     table = ListTable("AT", "EVENT", "INCIDENT", "ERROR", flexible=("ERROR",), right=("INCIDENT",))
-    for one in items:
-        table.add(one["at"], one["telling"], str(one["incident"] or ""), one["error"] or "")
+    for delivery in items:
+        table.add(
+            delivery["at"],
+            delivery["telling"],
+            str(delivery["incident"] or ""),
+            delivery["error"] or "",
+        )
     table.print("no messages yet")
 
 

@@ -38,9 +38,9 @@ def add_problem_rows(table: DetailView, alerting: Mapping[str, Any]) -> None:
     label, shown = "Problems", 0
     for _, group in groupby(alerting.get("problems", ()), _remedy_group):
         listed = list(group)[:LISTED_PER_KIND]
-        for one in listed:
-            line = single_line(f"{one['component']} {one['name']}: {one['cause']}")
-            table.add(label, Text(line, style="red" if one["critical"] else "yellow"))
+        for problem in listed:
+            line = single_line(f"{problem['component']} {problem['name']}: {problem['cause']}")
+            table.add(label, Text(line, style="red" if problem["critical"] else "yellow"))
             label = ""
         table.add("", Text(single_line(f"Remedy: {listed[-1]['remedy']}"), style="dim"))
         shown += len(listed)

@@ -34,8 +34,10 @@ class DesiredState:
         """Build the body of a request that plans or applies the files."""
         resources = {
             section: [
-                one | {"status": "paused"} if (section, one["name"]) in self.paused else one
-                for one in definitions
+                definition | {"status": "paused"}
+                if (section, definition["name"]) in self.paused
+                else definition
+                for definition in definitions
             ]
             for section, definitions in self.definitions.items()
             if definitions
@@ -58,11 +60,13 @@ def read_desired_state(paths: Sequence[str], owner: str | None) -> DesiredState:
             if isinstance(document, dict) and "schedule" not in document:
                 _merge_owner(desired, document.get("owner"), where, override=owner)
                 _reject_unknown_sections(document, where)
-        sections = any(isinstance(one, dict) and one.keys() & set(SECTIONS) for one in documents)
+        sections = any(
+            isinstance(document, dict) and document.keys() & set(SECTIONS) for document in documents
+        )
         before = len(locations)
         for kind, item in iter_definitions(documents, where, JOBS, SECTIONS):
-            one = kind.removesuffix("s")
-            location = f"{one} {len(desired.definitions[kind]) + 1} of {where}"
+            singular = kind.removesuffix("s")
+            location = f"{singular} {len(desired.definitions[kind]) + 1} of {where}"
             definition = clean_definition(item, kind, location)
             first = locations.setdefault((kind, definition["name"]), location)
             if first is not location:
@@ -88,7 +92,7 @@ def _reject_unknown_sections(document: dict[str, Any], where: str) -> None:
     If the section were ignored, ``--prune`` would delete the resources listed in it.
     """
     for name, items in document.items():
-        has_definitions = isinstance(items, list) and any(isinstance(one, dict) for one in items)
+        has_definitions = isinstance(items, list) and any(isinstance(item, dict) for item in items)
         if has_definitions and name not in SECTIONS and not str(name).startswith("x-"):
             similar = get_close_matches(str(name).lower(), SECTIONS, 1)
             advice = (

@@ -42,8 +42,8 @@ def _export_lines(server: str, found: Mapping[str, Any]) -> Iterator[str]:
         yield from (f"#   tocsin secrets set {name}" for name in found["secrets"])
     if "monitors" in found["resources"]:
         yield "# Elsewhere, monitors get new ping URLs."
-    for one in found["left_out"]:
-        yield sanitize(f"# {one['name']} {one['reason']}")
+    for omitted in found["left_out"]:
+        yield sanitize(f"# {omitted['name']} {omitted['reason']}")
     if found["owner"]:
         yield f"owner: {yaml_inline(found['owner'])}"
     elif found["owners"]:

@@ -29,5 +29,5 @@ def apply_monitors(
                 name=step["name"],
                 kind=step["kind"],
                 outcome=_OUTCOMES.get(step["action"], ApplyOutcome.UNCHANGED),
-                changes=[one["field"] for one in step.get("differences", ())],
+                changes=[difference["field"] for difference in step.get("differences", ())],
             )

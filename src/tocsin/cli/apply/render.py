@@ -36,9 +36,9 @@ def print_plan(steps: Sequence[Step]) -> None:
     for step in listed:
         line = Text(f"{step['action']:<6}", style=_ACTIONS[step["action"]][0])
         line.append(f"  {step['kind']:<7}  {step['name']}", style="default")
-        for one in _format_differences(step):
-            line.append(f"{_INDENT}{one['field']}", style="dim")
-            line.append(f"  {one['before']} → {one['after']}", style="default")
+        for difference in _format_differences(step):
+            line.append(f"{_INDENT}{difference['field']}", style="dim")
+            line.append(f"  {difference['before']} → {difference['after']}", style="default")
         if "warning" in step:
             line.append(f"{_INDENT}{step['warning']}", style="yellow")
         out.print(_with_reasons(line, step), soft_wrap=True)
@@ -75,8 +75,12 @@ def _with_reasons(line: Text, step: Step) -> Text:
 
 def _format_differences(step: Step) -> list[dict[str, str]]:
     return [
-        {**one, "before": _format_value(one["before"]), "after": _format_value(one["after"])}
-        for one in step.get("differences", ())
+        {
+            **difference,
+            "before": _format_value(difference["before"]),
+            "after": _format_value(difference["after"]),
+        }
+        for difference in step.get("differences", ())
     ]
 
 

@@ -171,7 +171,7 @@ def _remove_entries(calendar: dict[str, Any], dates: list[str]) -> dict[str, lis
     lists = {field: calendar.get(field, []) for field in ("closed", "open")}
     for date in dates:
         kept = {
-            field: [one for one in entries if date not in ("all", one[: len("2027-01-04")])]
+            field: [entry for entry in entries if date not in ("all", entry[: len("2027-01-04")])]
             for field, entries in lists.items()
         }
         if kept == lists and date != "all":

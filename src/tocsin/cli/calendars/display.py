@@ -47,10 +47,16 @@ def print_calendars(calendars: Sequence[Item]) -> None:
     table = ListTable(
         "NAME", "DATES", "WEEKEND", "NEXT HOLIDAY", "UNTIL", flexible=("DATES", "NAME")
     )
-    for one in calendars:
-        closed = (day["date"] for day in _coming_days(one["days"], 3_660) if not day["open"])
-        until = one["known_until"] or ""
-        table.add(one["name"], _format_source(one), _format_weekend(one), next(closed, ""), until)
+    for calendar in calendars:
+        closed = (day["date"] for day in _coming_days(calendar["days"], 3_660) if not day["open"])
+        until = calendar["known_until"] or ""
+        table.add(
+            calendar["name"],
+            _format_source(calendar),
+            _format_weekend(calendar),
+            next(closed, ""),
+            until,
+        )
     table.print("no calendars; create one with 'tocsin calendars set NAME --country US'")
 
 
@@ -123,5 +129,7 @@ def print_change(
             print_note(f"and {len(days) - MAX_CHANGED_DAYS:,} later days")
     if verb == "update":
         console().print()
-        for text in [one["text"] for one in findings] or ["No run changes in the coming year"]:
+        for text in [finding["text"] for finding in findings] or [
+            "No run changes in the coming year"
+        ]:
             console().print(Text(text))

@@ -103,7 +103,9 @@ class AliasGroup(TyperGroup):
         if word in COMMAND_HINTS or ctx.parent is not None:
             return COMMAND_HINTS.get(word)
         name = ALIASES.get(word, word)
-        groups = (group for group, one in self.commands.items() if name in _get_subcommands(one))
+        groups = (
+            group for group, command in self.commands.items() if name in _get_subcommands(command)
+        )
         return next((f"{group} {name}" for group in groups), None)
 
 

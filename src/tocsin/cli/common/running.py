@@ -66,7 +66,7 @@ def _print_usage_error(error: typer.TyperException) -> int:
     context = getattr(error, "ctx", None)
     if context is not None and hasattr(error, "possibilities"):  # an option that does not exist
         option_names = [
-            one for option in context.command.get_params(context) for one in option.opts
+            flag for option in context.command.get_params(context) for flag in option.opts
         ]
         name = str(getattr(error, "option_name", ""))
         suggestion = suggest_option(name, option_names)

@@ -17,5 +17,5 @@ def with_parameters(
     """Replace a function's declared signature with ``parameters``."""
     declared = list(parameters)
     function.__signature__ = inspect.Signature(declared)  # type: ignore[attr-defined]
-    function.__annotations__ = {one.name: one.annotation for one in declared}
+    function.__annotations__ = {parameter.name: parameter.annotation for parameter in declared}
     return function

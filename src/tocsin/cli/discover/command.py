@@ -79,7 +79,7 @@ def discover(
         )
     except InvalidFile as error:
         raise usage_error(str(error), hint=error.hint) from None
-    found = [one for source in sources for one in source.found]
+    found = [entry for source in sources for entry in source.found]
     if tables:
         non_empty = [source for source in sources if source.text.strip()]
         headings = [f"# {source.edit}\n" if len(non_empty) > 1 else "" for source in non_empty]
@@ -93,14 +93,14 @@ def discover(
     for source in sources:
         for warning in source.warnings:
             print_note(f"Warning: {warning}")
-        for one in source.found:
-            for warning in one.warnings:
-                print_note(f"Warning: {one.name}: {warning}")
+        for entry in source.found:
+            for warning in entry.warnings:
+                print_note(f"Warning: {entry.name}: {warning}")
         for skipped in source.skipped:
             print_note(f"Not translated: {source.title}, {skipped.location}: {skipped.reason}")
     if not found:
         print_note("no cron jobs or timers found")
-    users = sorted({one.user for one in found if one.user and one.replacement})
+    users = sorted({entry.user for entry in found if entry.user and entry.replacement})
     if users:
         print_note(f"Each user needs a key; run 'tocsin login' as {', '.join(users)}")
 

@@ -40,7 +40,7 @@ def _render_monitor(found: ScheduledCommand, host: str) -> Iterator[str]:
 
 def render_rewritten_lines(source: ScanResult) -> str:
     """Return the crontab or systemd lines that were rewritten to use ``tocsin exec``."""
-    replacement = [one.replacement for one in source.found if one.replacement is not None]
+    replacement = [entry.replacement for entry in source.found if entry.replacement is not None]
     if not replacement:
         return ""
     return "\n".join([f"# {source.edit}", *source.settings.splitlines(), *replacement])

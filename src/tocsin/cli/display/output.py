@@ -281,7 +281,7 @@ def format_outcome(execution: Item, now: Millis) -> Text:
         if count := execution.get("skipped_count"):
             extra = f"{extra} ×{count}"  # noqa: RUF001
     elif name == "pending" and execution.get("reason") == "upstream":
-        unmet = [one["name"] for one in execution.get("parents") or () if not one["met"]]
+        unmet = [parent["name"] for parent in execution.get("parents") or () if not parent["met"]]
         extra = f"for {unmet[0] if len(unmet) == 1 else 'parents'}"
     elif name == "pending" and execution.get("available_at", "") is None:
         extra = "in pool"

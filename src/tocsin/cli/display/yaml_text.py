@@ -40,13 +40,13 @@ def _render_mapping_lines(value: Mapping[str, Any], indent: str) -> Iterator[str
         if isinstance(part, dict):
             yield from _render_mapping_lines(part, f"{indent}  ")
         else:
-            yield from (f"{indent}  - {yaml_inline(one)}" for one in part)
+            yield from (f"{indent}  - {yaml_inline(item)}" for item in part)
 
 
 def yaml_inline(value: Any) -> str:
     """Format a value as one-line YAML."""
     if isinstance(value, Mapping):
-        pairs = (f"{yaml_scalar(key)}: {yaml_inline(one)}" for key, one in value.items())
+        pairs = (f"{yaml_scalar(key)}: {yaml_inline(item)}" for key, item in value.items())
         return f"{{{', '.join(pairs)}}}"
     if isinstance(value, list | tuple):
         return f"[{', '.join(map(yaml_inline, value))}]"

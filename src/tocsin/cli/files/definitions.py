@@ -64,11 +64,14 @@ def read_definitions(path: str, *, default_kind: str = JOBS) -> dict[str, list[d
     found: dict[str, list[dict[str, Any]]] = {JOBS: [], MONITORS: []}
     names: set[tuple[str, str]] = set()
     documents = parse_documents(read_input(path), where)
-    if any(isinstance(one, dict) and "owner" in one and one.keys() & found for one in documents):
+    if any(
+        isinstance(document, dict) and "owner" in document and document.keys() & found
+        for document in documents
+    ):
         print_note("warning: `owner` is ignored; only 'tocsin apply' protects other file sets")
     for kind, item in iter_definitions(documents, where, default_kind):
-        one = kind.removesuffix("s")
-        definition = clean_definition(item, kind, f"{one} {len(found[kind]) + 1} of {where}")
+        singular = kind.removesuffix("s")
+        definition = clean_definition(item, kind, f"{singular} {len(found[kind]) + 1} of {where}")
         name = definition["name"]
         if (kind, name) in names:
             raise usage_error(f"{where} has two {kind} named {name}")
@@ -131,16 +134,16 @@ def clean_definition(item: Any, kind: str, location: str) -> dict[str, Any]:
 
     Raises ``CommandFailed`` if it is not a named object, or has a number that cannot be stored.
     """
-    one = kind.removesuffix("s")
+    singular = kind.removesuffix("s")
     if not isinstance(item, dict):
-        raise usage_error(f"{location} is not a {one} but {json.dumps(item)[:60]}")
+        raise usage_error(f"{location} is not a {singular} but {json.dumps(item)[:60]}")
     read_only = READ_ONLY_FIELDS.get(kind, ())  # The server drops those of other kinds.
     job = {name: value for name, value in item.items() if name not in read_only}
     name = job.get("name")
     if isinstance(name, int | float) and not isinstance(name, bool):
         raise usage_error(f'{location}: the name {name} is a number; put it in quotes: "{name}"')
     if not isinstance(name, str) or not name:
-        raise usage_error(f"{location} has no name; apply identifies a {one} by its name")
+        raise usage_error(f"{location} has no name; apply identifies a {singular} by its name")
     try:
         encoded = json.dumps(job, allow_nan=False)
     except ValueError:

@@ -99,7 +99,7 @@ def _examine_here(
     else:
         results |= examine(settings, send_test=send_test)
     remedy = "correct it; `tocsin serve --help-all` lists every setting with its range"
-    findings = [Finding(code="setting", problem=one, remedy=remedy) for one in wrong]
+    findings = [Finding(code="setting", problem=problem, remedy=remedy) for problem in wrong]
     findings += results.get("settings", CheckResult()).findings
     results["settings"] = CheckResult(findings=findings, detail="from this shell's variables")
     return {"node": None, "checks": [result.to_json(name) for name, result in results.items()]}

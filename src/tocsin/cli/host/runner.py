@@ -17,7 +17,7 @@ def _exec_runner(context: typer.Context, **values: Any) -> None:
     args = [f"--server={leading}"] if leading else []
     for name, placeholder, _ in OPTIONS:
         value = values[_parameter_name(name)]
-        args += [f"{name}={one}" for one in value or ()] if placeholder else [name] * value
+        args += [f"{name}={item}" for item in value or ()] if placeholder else [name] * value
     if key := get_identity_option("key"):
         os.environ[KEY_VARIABLE] = key
     # A fresh process does not carry the memory of all the other commands.

@@ -217,7 +217,9 @@ def import_command(
         if value and detected not in formats:
             raise usage_error(f"{option} is for {' and '.join(formats)}, and {where} is {detected}")
     skipped = [
-        f"{one.location}: {one.reason}" for one in result.entries if isinstance(one, SkippedEntry)
+        f"{entry.location}: {entry.reason}"
+        for entry in result.entries
+        if isinstance(entry, SkippedEntry)
     ]
     zone = options.zone if detected in {Format.CRONTAB, Format.SYSTEMD, Format.DKRON} else None
     if zone is None and timezone not in {None, "UTC"}:
@@ -250,15 +252,19 @@ def _read_existing(paths: list[str]) -> dict[str, list[dict[str, Any]]]:
     found: dict[str, list[dict[str, Any]]] = {"jobs": [], "monitors": [], "credentials": []}
     for path in paths:
         text = read_input(path, "--existing: ")
-        documents = [one for one in parse_documents(text, input_name(path)) if one is not None]
-        if not text or not all(isinstance(one, dict) for one in documents):
+        documents = [
+            document for document in parse_documents(text, input_name(path)) if document is not None
+        ]
+        if not text or not all(isinstance(document, dict) for document in documents):
             raise usage_error(
                 f"--existing: {input_name(path)} is empty, or not a file for 'tocsin apply'",
                 hint="Redirect the output to another file: the shell empties that one first.",
             )
         for kind, named in found.items():
-            lists = (one[kind] for one in documents if isinstance(one.get(kind), list))
-            items = (item for some in lists for item in some if isinstance(item, dict))
+            lists = (
+                document[kind] for document in documents if isinstance(document.get(kind), list)
+            )
+            items = (item for items in lists for item in items if isinstance(item, dict))
             named.extend(item for item in items if isinstance(item.get("name"), str))
     return found
 

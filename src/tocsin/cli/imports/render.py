@@ -15,21 +15,21 @@ def render_file(
     result: ImportCollector, source: str, *, zone: str | None = None, owner: str | None = None
 ) -> str:
     """Render imported definitions as YAML; comments common to all entries go once at the top."""
-    imported = [one for one in result.entries if isinstance(one, ImportedEntry)]
-    skipped = [one for one in result.entries if isinstance(one, SkippedEntry)]
-    counts = Counter(comment for one in imported for comment in one.comments)
+    imported = [entry for entry in result.entries if isinstance(entry, ImportedEntry)]
+    skipped = [entry for entry in result.entries if isinstance(entry, SkippedEntry)]
+    counts = Counter(comment for entry in imported for comment in entry.comments)
     shared = [comment for comment, count in counts.items() if count == len(imported) > 1]
     header = [f"From {source}, for 'tocsin apply'."]
-    if any(one.kind == "jobs" for one in imported):
+    if any(entry.kind == "jobs" for entry in imported):
         header.append("Disable these jobs in the old scheduler, or they run twice.")
     if zone:
         header.append(f"Schedules without a time zone use {zone}; change that with --timezone.")
-    if any("status" in one.definition for one in imported):
+    if any("status" in entry.definition for entry in imported):
         header.append("'tocsin apply' creates paused jobs as paused; 'tocsin jobs apply' does not.")
     header += [f"Warning: {warning}" for warning in result.warnings]
     header += [f"All entries: {comment}" for comment in shared]
     if skipped:
-        header += ["Not imported:", *(f"- {one.location}: {one.reason}" for one in skipped)]
+        header += ["Not imported:", *(f"- {entry.location}: {entry.reason}" for entry in skipped)]
     header += filter(None, [summarize_missing_values(result)])
     lines = list(_render_comments(header, ""))
     if owner:
@@ -40,20 +40,20 @@ def render_file(
         lines += _render_comments(comments, "  ")
         lines += yaml_list_lines([definition], "  ")
     for kind in ("jobs", "monitors"):
-        if entries := [one for one in imported if one.kind == kind]:
+        if entries := [entry for entry in imported if entry.kind == kind]:
             lines.append(f"{kind}:")
-        for one in entries:
-            own = [f"- {comment}" for comment in one.comments if comment not in shared]
-            lines += _render_comments([one.location, *own], "  ")
-            lines += yaml_list_lines([one.record_source(result.options.source)], "  ")
+        for entry in entries:
+            own = [f"- {comment}" for comment in entry.comments if comment not in shared]
+            lines += _render_comments([entry.location, *own], "  ")
+            lines += yaml_list_lines([entry.record_source(result.options.source)], "  ")
     return "\n".join(lines)
 
 
 def summarize_missing_values(result: ImportCollector) -> str:
     """Return one line with every ``--set`` that is missing, if several entries ask for some."""
     texts = (
-        one.reason if isinstance(one, SkippedEntry) else " ".join(one.comments)
-        for one in result.entries
+        entry.reason if isinstance(entry, SkippedEntry) else " ".join(entry.comments)
+        for entry in result.entries
     )
     asking = [text for text in texts if find_set_options(text)]
     options = " ".join(find_set_options(" ".join(asking)))

@@ -55,13 +55,13 @@ def read_runner_commands(path: Path) -> dict[str, CommandTable]:
 
 def update_runner_file(path: Path, result: ImportCollector, *, with_schedules: bool) -> None:
     """Add the imported commands to a runner's configuration file, replacing it atomically."""
-    entries = [one for one in result.entries if isinstance(one, ImportedEntry)]
+    entries = [entry for entry in result.entries if isinstance(entry, ImportedEntry)]
     commands = {
-        one.definition["target"]["command"]: move_job_into_command(one, one.command)
+        entry.definition["target"]["command"]: move_job_into_command(entry, entry.command)
         if with_schedules
-        else one.command
-        for one in entries
-        if one.command
+        else entry.command
+        for entry in entries
+        if entry.command
     }
     if not commands:
         print_note("Warning: --runner-file has no effect: no entry became a command job")
@@ -77,7 +77,7 @@ def update_runner_file(path: Path, result: ImportCollector, *, with_schedules: b
         raise usage_error(f"{path}: {error}", hint=error.hint) from None
     except OSError as error:
         raise CommandFailed(f"cannot write {path}: {error.strerror}") from None
-    labels = {"+".join(one.definition["target"]["runner"]) for one in entries if one.command}
+    labels = {"+".join(entry.definition["target"]["runner"]) for entry in entries if entry.command}
     count = f"{len(commands):,} command{'s' * (len(commands) > 1)}"
     if with_schedules:
         print_note(f"Wrote {count} to {path}; read the comments there.")

@@ -65,7 +65,7 @@ def _build_update_parameters() -> list[inspect.Parameter]:
         keyword_parameter("dry_run", Annotated[bool, dry_run], False),
     ]
     options = inspect.signature(create).parameters.values()
-    return [*own, *(one for one in options if one.name not in {"name", "idempotency_key"})]
+    return [*own, *(option for option in options if option.name not in {"name", "idempotency_key"})]
 
 
 update = with_parameters(_update, _build_update_parameters())

@@ -269,7 +269,7 @@ def _build_update_parameters() -> list[inspect.Parameter]:
     """Build the ``update`` command's parameters from those of the ``create`` command."""
     monitor = keyword_parameter("monitor", MonitorRef, inspect.Parameter.empty)
     options = inspect.signature(create).parameters.values()
-    return [monitor, *(one for one in options if one.name not in {"name", "ping_id"})]
+    return [monitor, *(option for option in options if option.name not in {"name", "ping_id"})]
 
 
 update = with_parameters(_update, _build_update_parameters())

@@ -55,22 +55,24 @@ def import_healthchecks(
     with connect(server) as client:
         done = _import_checks(client, checks, paused=paused, dry_run=dry_run)
     results = list(zip(done, checks, strict=True))
-    created = [(one, check) for one, check in results if one.outcome is ApplyOutcome.CREATED]
+    created = [
+        (result, check) for result, check in results if result.outcome is ApplyOutcome.CREATED
+    ]
     if as_json:
         print_json_lines(
-            one.to_json() | {"check": check.label, "not_taken_over": check.dropped}
-            for one, check in results
+            result.to_json() | {"check": check.label, "not_taken_over": check.dropped}
+            for result, check in results
         )
     else:
         print_apply_results(done, dry_run=dry_run)
-        for one, check in created:
+        for result, check in created:
             for setting in check.dropped:
-                print_note(f"{one.name}: without {setting}")
+                print_note(f"{result.name}: without {setting}")
         if created and any(check.get("channels") for check in listed):
             print_note("integrations are not imported: set them up with 'tocsin channels'")
-    for one, check in created:
+    for result, check in created:
         if paused and (reason := _reason_not_to_pause(check)):
-            print_note(f"{one.name}: not paused: {reason}")
+            print_note(f"{result.name}: not paused: {reason}")
     fail_if_any_failed(done)
 
 
@@ -97,7 +99,9 @@ def _import_checks(
             done.append(ApplyResult(name=name, kind="monitor", outcome=ApplyOutcome.UNCHANGED))
             continue
         name = next(
-            one for one in candidate_names(derive_name(check.label, "check")) if one not in taken
+            candidate
+            for candidate in candidate_names(derive_name(check.label, "check"))
+            if candidate not in taken
         )
         taken.add(name)
         by_address[check.ping_id] = name
@@ -133,11 +137,11 @@ def _convert_checks(listed: Sequence[Mapping[str, Any]]) -> list["ImportedCheck"
     from tocsin.importers.formats.healthchecks_checks import convert_check
 
     checks = []
-    for number, one in enumerate(listed, 1):
+    for number, item in enumerate(listed, 1):
         try:
-            checks.append(convert_check(one, now_ms()))
+            checks.append(convert_check(item, now_ms()))
         except InvalidInput as error:
-            name = one.get("name") or number
+            name = item.get("name") or number
             raise validation_error(f"check {name!r} cannot be imported", error) from None
     return checks
 
@@ -148,7 +152,7 @@ def _parse_check_list(text: str, where: str) -> list[dict[str, Any]]:
     except ValueError:
         found = None
     checks = found.get("checks") if isinstance(found, dict) else found
-    if not isinstance(checks, list) or not all(isinstance(one, dict) for one in checks):
+    if not isinstance(checks, list) or not all(isinstance(check, dict) for check in checks):
         raise usage_error(
             f'{where} holds no {{"checks": […]}}',
             hint="It must be what GET /api/v3/checks/ returns.",

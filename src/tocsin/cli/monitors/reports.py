@@ -63,7 +63,9 @@ def output(
     with connect(server) as client:
         path = resource_path("monitors", monitor, "reports")
         if report is None:
-            report = next((one["id"] for one in client.pages(path, limit=100) if one["size"]), None)
+            report = next(
+                (report["id"] for report in client.pages(path, limit=100) if report["size"]), None
+            )
         if report is None:
             raise CommandFailed("no report came with output", exit_code=ExitCode.NOT_FOUND)
         body = client.exchange("GET", f"{path}/{report}/body").content

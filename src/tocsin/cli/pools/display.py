@@ -73,7 +73,7 @@ def print_pool(pool: Mapping[str, Any], queue: Mapping[str, Any]) -> None:
     out.print()
     table = ListTable("STATE", "JOB", "SINCE", "EXECUTION", flexible=("JOB",))
     for state in ("running", "waiting"):
-        for one in queue[state]:
-            since = format_relative_time(one["since"], now)
-            table.add(state, one["job_name"], since, one["execution_id"])
+        for entry in queue[state]:
+            since = format_relative_time(entry["since"], now)
+            table.add(state, entry["job_name"], since, entry["execution_id"])
     table.print()

@@ -29,11 +29,15 @@ def fetch_calendars(
     """Return the server's calendars before and after the files are applied, if jobs use any."""
     if not any((job.get("schedule") or {}).get("calendar") for job in jobs):
         return {}, {}
-    before = {one["name"]: _open_days(one) for one in client.get("/calendars")["items"]}
+    before = {
+        calendar["name"]: _open_days(calendar) for calendar in client.get("/calendars")["items"]
+    }
     after = dict(before)
-    for one in desired.definitions[CALENDARS]:
-        path = resource_path(CALENDARS, one["name"], "rehearse")
-        after[one["name"]] = _open_days(client.call("POST", path, body=_writable(one))["calendar"])
+    for calendar in desired.definitions[CALENDARS]:
+        path = resource_path(CALENDARS, calendar["name"], "rehearse")
+        after[calendar["name"]] = _open_days(
+            client.call("POST", path, body=_writable(calendar))["calendar"]
+        )
     return before, after
 
 
@@ -42,11 +46,11 @@ def read_calendars(desired: DesiredState) -> Calendars:
     from tocsin.services.calendars.definitions import read_calendar
 
     found = {}
-    for one in desired.definitions[CALENDARS]:
+    for calendar in desired.definitions[CALENDARS]:
         try:
-            found[one["name"]] = read_calendar(_writable(one), now=now_ms()).open_days
+            found[calendar["name"]] = read_calendar(_writable(calendar), now=now_ms()).open_days
         except InvalidInput as error:
-            raise validation_error(f"the calendar {one['name']} is not valid", error) from None
+            raise validation_error(f"the calendar {calendar['name']} is not valid", error) from None
     return found
 
 

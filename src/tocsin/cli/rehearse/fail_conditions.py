@@ -31,7 +31,7 @@ class FailConditions:
         found = [
             name
             for name in self.names
-            if any(self._matches_finding(name, one) for one in rehearsal.findings)
+            if any(self._matches_finding(name, finding) for finding in rehearsal.findings)
         ]
         if found:
             raise CommandFailed(f"the change has what --fail-on names: {', '.join(found)}")

@@ -42,7 +42,10 @@ class RehearsalJobs:
     @property
     def jobs_after_change(self) -> Sequence[Job]:
         """All jobs as they would be once the files are applied."""
-        return [*(one.after for one in self.changes if one.after is not None), *self.other_jobs]
+        return [
+            *(change.after for change in self.changes if change.after is not None),
+            *self.other_jobs,
+        ]
 
 
 def load_rehearsal_jobs(
@@ -105,11 +108,11 @@ def _compare_with_server(desired: DesiredState, server: str, *, prune: bool) -> 
         plan = request_plan(client, request) if definitions or prune else {"steps": []}
         steps = {step["name"]: step for step in plan["steps"] if step["kind"] == "job"}
         for name, step in steps.items():
-            for one in step.get("differences", ()):
-                if one["field"] == "(owner)":
+            for difference in step.get("differences", ()):
+                if difference["field"] == "(owner)":
                     print_note(
-                        f"{name} belongs to the file set {one['before']}: apply needs --take-over "
-                        "for it"
+                        f"{name} belongs to the file set {difference['before']}: apply needs "
+                        "--take-over for it"
                     )
         if rejections := [
             f"{name}: {reason}"

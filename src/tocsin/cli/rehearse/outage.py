@@ -56,8 +56,8 @@ def replay_outage(
         flexible=("JOB", "WHY"),
         right=("DUE", "LATE", "NEVER"),
     )
-    for one in found.jobs[:MAX_LISTED]:
-        table.add(*_format_job_row(one))
+    for job in found.jobs[:MAX_LISTED]:
+        table.add(*_format_job_row(job))
     table.print()
     if len(found.jobs) > MAX_LISTED:
         out.print(f"{len(found.jobs) - MAX_LISTED:,} more jobs: --format json has all", style="dim")
@@ -65,7 +65,7 @@ def replay_outage(
 
 def _format_summary(outage: SimulatedOutage, defined: SimulatedOutage | None) -> list[str]:
     first, last = (
-        format_in_zone(format_instant(one), None) for one in (outage.since, outage.until)
+        format_in_zone(format_instant(instant), None) for instant in (outage.since, outage.until)
     )
     due = format_fire_count(outage.late + outage.skipped) if outage.jobs else "no runs"
     lines = [f"Down from {first} to {last}: {due} due"]

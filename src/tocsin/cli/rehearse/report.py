@@ -74,9 +74,9 @@ def _print_text_report(rehearsal: Rehearsal) -> None:
             out.print()
         if title and findings:
             out.print(title, style="bold")
-        for one in findings:
-            label = Text(f"{one.kind.value:<{_LABEL}}", style=_STYLES[one.kind])
-            for line in Text(one.text()).wrap(out, min(WIDTH, out.width) - _LABEL):
+        for finding in findings:
+            label = Text(f"{finding.kind.value:<{_LABEL}}", style=_STYLES[finding.kind])
+            for line in Text(finding.text()).wrap(out, min(WIDTH, out.width) - _LABEL):
                 line.rstrip()
                 out.print(label + line, soft_wrap=True)
                 label = Text(" " * _LABEL)
@@ -84,8 +84,8 @@ def _print_text_report(rehearsal: Rehearsal) -> None:
 
 def _group_findings(rehearsal: Rehearsal) -> Sequence[tuple[str, Sequence[Finding]]]:
     """Split simulation findings into those caused by the change and those that predate it."""
-    changed = [one for one in rehearsal.findings if one.by_change]
-    preexisting = [one for one in rehearsal.findings if not one.by_change]
+    changed = [finding for finding in rehearsal.findings if finding.by_change]
+    preexisting = [finding for finding in rehearsal.findings if not finding.by_change]
     return ("", changed), ("With or without the change:", preexisting)
 
 
@@ -93,7 +93,7 @@ def render_markdown(rehearsal: Rehearsal) -> str:
     """Render simulation results as Markdown, collapsing all but the first few findings."""
     (_, changed), (_, preexisting) = _group_findings(rehearsal)
     lines = [f"**{format_headline(rehearsal)}.** {_format_fire_totals(rehearsal)}.", ""]
-    lines += [_format_finding_item(one) for one in changed[:MAX_EXPANDED]]
+    lines += [_format_finding_item(finding) for finding in changed[:MAX_EXPANDED]]
     for title, findings in (
         ("more that the change does", changed[MAX_EXPANDED:]),
         ("that happen with or without it", preexisting),

@@ -72,7 +72,9 @@ def _print_totals(report: Item) -> None:
     columns = ("CURRENT", "PREVIOUS", "CHANGE")
     table = ListTable("FIGURE", *columns, right=columns)
     for name, title in _TOTALS.items():
-        current, previous = (_format_metric(report[one], name) for one in ("current", "previous"))
+        current, previous = (
+            _format_metric(report[period], name) for period in ("current", "previous")
+        )
         table.add(title, current, previous, _format_change(name, report["change"][name]))
     table.print()
     if empty := sum(day["figures"] is None for day in report["days"]):
@@ -108,7 +110,7 @@ def _columns_with_data(figures: Sequence[Item]) -> dict[str, str]:
     return {
         name: title
         for name, title in _COLUMNS.items()
-        if any(one[name] is not None if name in _RATES else one[name] for one in figures)
+        if any(figure[name] is not None if name in _RATES else figure[name] for figure in figures)
     }
 
 
@@ -131,7 +133,9 @@ def _print_report_table(rows: Sequence[Item], title: str, *, all_namespaces: boo
         *columns.values(),
         *(["HISTORY"] if strips else []),
         flexible=(title,),
-        spare=[one for one in ("RECOVERY", "MISSED", "FAILED") if one in columns.values()],
+        spare=[
+            heading for heading in ("RECOVERY", "MISSED", "FAILED") if heading in columns.values()
+        ],
         right=[*columns.values()],
     )
     for row in rows:

@@ -38,25 +38,29 @@ def search_completer(path: str) -> Completer:
     """Complete the names in a collection that is too large to list, such as ``/jobs``."""
     return _completer(
         lambda client, text: (
-            one["name"] for one in client.get(path, limit=100, text=text)["items"]
+            item["name"] for item in client.get(path, limit=100, text=text)["items"]
         )
     )
 
 
 def name_completer(path: str) -> Completer:
     """Complete the names in a small collection, such as ``/channels``."""
-    return _completer(lambda client, _: (one["name"] for one in client.get(path)["items"]))
+    return _completer(lambda client, _: (item["name"] for item in client.get(path)["items"]))
 
 
 complete_namespaces = name_completer("/namespaces")
 complete_runner_labels = _completer(
     lambda client, _: (
-        word for one in client.get("/runners")["items"] for word in (one["name"], *one["labels"])
+        word
+        for runner in client.get("/runners")["items"]
+        for word in (runner["name"], *runner["labels"])
     )
 )
 complete_open_incidents = _completer(
-    lambda client, _: (str(one["number"]) for one in client.get("/incidents", open="true")["items"])
+    lambda client, _: (
+        str(incident["number"]) for incident in client.get("/incidents", open="true")["items"]
+    )
 )
 complete_channel_kinds = _completer(
-    lambda client, _: (one["kind"] for one in client.get("/channel-kinds")["items"])
+    lambda client, _: (item["kind"] for item in client.get("/channel-kinds")["items"])
 )

@@ -78,7 +78,7 @@ def show_with_pause(
         if is_job and not as_json:
             with suppress(ApiError):
                 item["children"] = [
-                    one["name"] for one in client.get(f"{path}/dependencies")["children"]
+                    child["name"] for child in client.get(f"{path}/dependencies")["children"]
                 ]
                 item["work"] = client.get(f"{path}/periods:summary")
     (print_json if as_json else display)(item)

@@ -23,10 +23,10 @@ def suggest_similar_names(connect: Callable[..., Transport], path: str, name: st
         with closing(connect(timeout=SEARCH_TIMEOUT)) as client:
             for half in filter(None, (name[:middle], name[middle:])):
                 page = client.get(path, text=half, limit=CANDIDATES)
-                found = {one["name"].lower(): one["name"] for one in page["items"]}
+                found = {item["name"].lower(): item["name"] for item in page["items"]}
                 similar = get_close_matches(name.lower(), found, n=3, cutoff=0.7)
                 if similar:
-                    return f"Did you mean {' or '.join(repr(found[one]) for one in similar)}?"
+                    return f"Did you mean {' or '.join(repr(found[match]) for match in similar)}?"
     except Exception:  # noqa: BLE001  # a suggestion must not hide what went wrong
         return None
     return None

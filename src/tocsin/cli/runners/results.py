@@ -16,20 +16,21 @@ def is_command_result(details: Mapping[str, Any]) -> bool:
         return False
     runners = details.get("runners", {"": details})
     return isinstance(runners, dict) and all(
-        isinstance(one, dict) and all(isinstance(one.get(key, 0), int | float) for key in _NUMBERS)
-        for one in runners.values()
+        isinstance(runner, dict)
+        and all(isinstance(runner.get(key, 0), int | float) for key in _NUMBERS)
+        for runner in runners.values()
     )
 
 
 def print_command_result(details: Mapping[str, Any]) -> None:
     """Print the exit status and the resource use on each runner of an attempt."""
     table = ListTable("RUNNER", "RESULT", "CPU TIME", "PEAK MEMORY", flexible=("RESULT",))
-    for name, one in (details.get("runners") or {details["worker"]: details}).items():
-        memory = one.get("peak_memory_bytes")
+    for name, result in (details.get("runners") or {details["worker"]: details}).items():
+        memory = result.get("peak_memory_bytes")
         table.add(
-            name if one.get("host") in (None, name) else f"{name} ({one['host']})",
-            _describe_exit(one),
-            format_elapsed(one.get("cpu_ms")),
+            name if result.get("host") in (None, name) else f"{name} ({result['host']})",
+            _describe_exit(result),
+            format_elapsed(result.get("cpu_ms")),
             "" if memory is None else f"{memory / 2**20:.1f} MiB",
         )
     console().print()

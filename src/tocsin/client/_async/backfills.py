@@ -55,7 +55,7 @@ class AsyncBackfills:
     async def list(self, job: str) -> Sequence[Backfill]:
         """Return a job's newest backfills, newest first."""
         page = await self._transport.get(_path("jobs", job, "backfills"))
-        return [Backfill.of(one) for one in page["items"]]
+        return [Backfill.of(item) for item in page["items"]]
 
     async def wait(self, backfill: Backfill, *, timeout: float | None = None) -> Backfill:
         """Wait for a backfill to end; raises ``TimeoutError`` after ``timeout`` seconds."""
@@ -65,7 +65,9 @@ class AsyncBackfills:
             if timeout is not None and waited >= timeout:
                 raise TimeoutError(f"the backfill has {backfill.remaining} periods left")
             await asyncio.sleep(min(0.2 + waited / 10, 2.0))
-            backfill = {one.id: one for one in await self.list(backfill.job_id)}[backfill.id]
+            backfill = {listed.id: listed for listed in await self.list(backfill.job_id)}[
+                backfill.id
+            ]
         return backfill
 
     async def cancel(self, job: str, *, note: str | None = None) -> Backfill:

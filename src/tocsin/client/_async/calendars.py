@@ -26,8 +26,8 @@ class AsyncCalendars:
 
     async def list(self) -> AsyncIterator[Calendar]:
         """Yield all calendars, sorted by name."""
-        for one in (await self._transport.call("GET", "/calendars"))["items"]:
-            yield Calendar.of(one)
+        for item in (await self._transport.call("GET", "/calendars"))["items"]:
+            yield Calendar.of(item)
 
     async def refresh(self, name: str) -> Calendar:
         """Look up the holidays of a calendar's country or market again, for five years ahead."""

@@ -21,13 +21,13 @@ class AsyncIncidents:
 
     async def list(self, **filters: Any) -> AsyncIterator[Incident]:
         """Yield incidents newest first, matching API query ``filters`` such as ``open``."""
-        async for one in self._transport.pages("/incidents", **filters):
-            yield Incident.of(one)
+        async for item in self._transport.pages("/incidents", **filters):
+            yield Incident.of(item)
 
     async def timeline(self, ref: int | str) -> Sequence[IncidentEvent]:
         """Return what happened to an incident and to its jobs and monitors, oldest first."""
         found = await self._transport.get(f"{_path(ref)}/timeline")
-        return [IncidentEvent.of(one) for one in found["items"]]
+        return [IncidentEvent.of(item) for item in found["items"]]
 
     async def acknowledge(self, ref: int | str, *, note: str | None = None) -> Incident:
         """Suspend an incident's reminders and escalations for a day."""
@@ -42,7 +42,7 @@ class AsyncIncidents:
     ) -> Sequence[str]:
         """Silence what is down in an incident, and return the names of the new silences."""
         created = await self._post(ref, "silence", duration=duration, note=note)
-        return [one["name"] for one in created["items"]]
+        return [item["name"] for item in created["items"]]
 
     async def _post(self, ref: int | str, action: str, **fields: Any) -> Any:
         return await self._transport.call("POST", f"{_path(ref)}/{action}", body=given(fields))

@@ -55,8 +55,8 @@ class AsyncJobs:
 
     async def list(self, **filters: Any) -> AsyncIterator[Job]:
         """Yield all jobs that match the API query ``filters``, such as ``tag`` or ``status``."""
-        async for one in self._transport.pages("/jobs", **filters):
-            yield Job.of(one)
+        async for item in self._transport.pages("/jobs", **filters):
+            yield Job.of(item)
 
     async def update(self, ref: str, **fields: Unpack[JobFields]) -> Job:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
@@ -152,8 +152,8 @@ class AsyncExecutions:
 
     async def list(self, job: str | None = None, **filters: Any) -> AsyncIterator[Execution]:
         """Yield executions newest first, matching API query ``filters`` such as ``state``."""
-        async for one in self._transport.pages("/executions", job=job, **filters):
-            yield Execution.of(one)
+        async for item in self._transport.pages("/executions", job=job, **filters):
+            yield Execution.of(item)
 
     async def output(self, execution_id: str) -> str:
         """Return an execution's output so far; a note marks each part that was not stored."""
@@ -212,8 +212,8 @@ class AsyncMonitors:
 
     async def list(self, **filters: Any) -> AsyncIterator[Monitor]:
         """Yield all monitors that match the API query ``filters``, such as ``health``."""
-        async for one in self._transport.pages("/monitors", **filters):
-            yield Monitor.of(one)
+        async for item in self._transport.pages("/monitors", **filters):
+            yield Monitor.of(item)
 
     async def report(
         self,
@@ -324,8 +324,8 @@ class AsyncPools:
 
     async def list(self) -> AsyncIterator[Pool]:
         """Yield all pools, sorted by name."""
-        for one in (await self._transport.call("GET", "/pools"))["items"]:
-            yield Pool.of(one)
+        for item in (await self._transport.call("GET", "/pools"))["items"]:
+            yield Pool.of(item)
 
     async def pause(self, name: str, *, note: str | None = None) -> Pool:
         """Let no attempt start in a pool until it is resumed; ``put`` does not undo this."""

@@ -54,7 +54,7 @@ class Backfills:
     def list(self, job: str) -> Sequence[Backfill]:
         """Return a job's newest backfills, newest first."""
         page = self._transport.get(_path("jobs", job, "backfills"))
-        return [Backfill.of(one) for one in page["items"]]
+        return [Backfill.of(item) for item in page["items"]]
 
     def wait(self, backfill: Backfill, *, timeout: float | None = None) -> Backfill:
         """Wait for a backfill to end; raises ``TimeoutError`` after ``timeout`` seconds."""
@@ -64,7 +64,7 @@ class Backfills:
             if timeout is not None and waited >= timeout:
                 raise TimeoutError(f"the backfill has {backfill.remaining} periods left")
             time.sleep(min(0.2 + waited / 10, 2.0))
-            backfill = {one.id: one for one in self.list(backfill.job_id)}[backfill.id]
+            backfill = {listed.id: listed for listed in self.list(backfill.job_id)}[backfill.id]
         return backfill
 
     def cancel(self, job: str, *, note: str | None = None) -> Backfill:

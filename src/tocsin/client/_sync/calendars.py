@@ -26,8 +26,8 @@ class Calendars:
 
     def list(self) -> Iterator[Calendar]:
         """Yield all calendars, sorted by name."""
-        for one in (self._transport.call("GET", "/calendars"))["items"]:
-            yield Calendar.of(one)
+        for item in (self._transport.call("GET", "/calendars"))["items"]:
+            yield Calendar.of(item)
 
     def refresh(self, name: str) -> Calendar:
         """Look up the holidays of a calendar's country or market again, for five years ahead."""

@@ -54,8 +54,8 @@ class Jobs:
 
     def list(self, **filters: Any) -> Iterator[Job]:
         """Yield all jobs that match the API query ``filters``, such as ``tag`` or ``status``."""
-        for one in self._transport.pages("/jobs", **filters):
-            yield Job.of(one)
+        for item in self._transport.pages("/jobs", **filters):
+            yield Job.of(item)
 
     def update(self, ref: str, **fields: Unpack[JobFields]) -> Job:
         """Update the given fields of a job; nested objects are merged rather than replaced."""
@@ -147,8 +147,8 @@ class Executions:
 
     def list(self, job: str | None = None, **filters: Any) -> Iterator[Execution]:
         """Yield executions newest first, matching API query ``filters`` such as ``state``."""
-        for one in self._transport.pages("/executions", job=job, **filters):
-            yield Execution.of(one)
+        for item in self._transport.pages("/executions", job=job, **filters):
+            yield Execution.of(item)
 
     def output(self, execution_id: str) -> str:
         """Return an execution's output so far; a note marks each part that was not stored."""
@@ -207,8 +207,8 @@ class Monitors:
 
     def list(self, **filters: Any) -> Iterator[Monitor]:
         """Yield all monitors that match the API query ``filters``, such as ``health``."""
-        for one in self._transport.pages("/monitors", **filters):
-            yield Monitor.of(one)
+        for item in self._transport.pages("/monitors", **filters):
+            yield Monitor.of(item)
 
     def report(
         self,
@@ -315,8 +315,8 @@ class Pools:
 
     def list(self) -> Iterator[Pool]:
         """Yield all pools, sorted by name."""
-        for one in (self._transport.call("GET", "/pools"))["items"]:
-            yield Pool.of(one)
+        for item in (self._transport.call("GET", "/pools"))["items"]:
+            yield Pool.of(item)
 
     def pause(self, name: str, *, note: str | None = None) -> Pool:
         """Let no attempt start in a pool until it is resumed; ``put`` does not undo this."""

@@ -141,7 +141,9 @@ class EtcdClient:
             failure=[] if otherwise is None else [{"range": self._prefix_range(otherwise)}],
         )
         found = [
-            self._decode_key_value(one) for response in done.responses for one in response.range.kvs
+            self._decode_key_value(pair)
+            for response in done.responses
+            for pair in response.range.kvs
         ]
         return ConsensusResponse(revision=done.header.revision, done=done.succeeded, found=found)
 
@@ -194,7 +196,7 @@ class EtcdClient:
             revision=response.header.revision,
             bytes_on_disk=response.size,
             bytes_in_use=response.size_in_use,
-            full=any("NOSPACE" in one for one in response.errors),
+            full=any("NOSPACE" in error for error in response.errors),
         )
 
     async def compact(self, revision: int) -> None:
@@ -216,10 +218,13 @@ class EtcdClient:
 
     async def clear_quota_alarms(self) -> None:
         """Clear quota alarms so that writes resume."""
-        for one in (await self._call("Maintenance/Alarm")).alarms:
-            if one.alarm == NO_SPACE:
+        for alarm in (await self._call("Maintenance/Alarm")).alarms:
+            if alarm.alarm == NO_SPACE:
                 await self._call(
-                    "Maintenance/Alarm", action=DEACTIVATE, member_id=one.member_id, alarm=NO_SPACE
+                    "Maintenance/Alarm",
+                    action=DEACTIVATE,
+                    member_id=alarm.member_id,
+                    alarm=NO_SPACE,
                 )
 
     # --- members
@@ -228,8 +233,10 @@ class EtcdClient:
         """List the etcd members, after a quorum read that ensures the list is current."""
         await self.read("members")  # The member list alone could be stale.
         return [
-            EtcdMember(id=one.id, name=one.name, url=one.peer_urls[0], votes=not one.is_learner)
-            for one in (await self._call("Cluster/MemberList")).members
+            EtcdMember(
+                id=member.id, name=member.name, url=member.peer_urls[0], votes=not member.is_learner
+            )
+            for member in (await self._call("Cluster/MemberList")).members
         ]
 
     async def add_learner(self, url: str) -> None:

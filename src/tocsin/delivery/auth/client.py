@@ -100,7 +100,10 @@ class AuthenticatedClient:
         outcome = await self._send(
             replace(
                 request,
-                headers=[*(one for one in request.headers if one[0].lower() not in names), *added],
+                headers=[
+                    *(header for header in request.headers if header[0].lower() not in names),
+                    *added,
+                ],
                 confidential=request.confidential | names,
                 tls_context=session.tls,
                 timeout=max(0.001, request.timeout - round(waited, 2)),
@@ -210,7 +213,9 @@ class AuthenticatedClient:
     async def refresh(self, _now: Millis) -> None:
         """Reload credentials that other nodes changed, and discard the tokens of deleted ones."""
         await self._catalog.refresh()
-        self._entries = {key: one for key, one in self._entries.items() if self._catalog.get(*key)}
+        self._entries = {
+            key: entry for key, entry in self._entries.items() if self._catalog.get(*key)
+        }
 
     async def close(self) -> None:
         """Cancel all token requests that are in progress."""

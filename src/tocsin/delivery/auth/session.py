@@ -80,7 +80,9 @@ class CredentialSession:
             return None
         if audience not in self._tokens:
             if len(self._tokens) >= self._prune_at:
-                self._tokens = {key: one for key, one in self._tokens.items() if not one.expired}
+                self._tokens = {
+                    key: token for key, token in self._tokens.items() if not token.expired
+                }
                 self._prune_at = 64 + 2 * len(self._tokens)
             fetch = partial(self._fetch, audience)
             self._tokens[audience] = TokenCache(fetch, self._clock.monotonic)
@@ -94,7 +96,7 @@ class CredentialSession:
 
     def fetch_tasks(self) -> list[asyncio.Task[Token | CallFailed]]:
         """Return the task of the latest token request for each audience."""
-        return [one.task for one in self._tokens.values() if one.task is not None]
+        return [token.task for token in self._tokens.values() if token.task is not None]
 
     async def _fetch(self, audience: str) -> Token:
         try:
@@ -131,7 +133,9 @@ def _tls_context(credential: Credential) -> ssl.SSLContext | None:
         )
         chain = parse_certificates("client_certificate", credential.client_certificate)
         with NamedTemporaryFile() as file:
-            file.write(key + b"".join(one.public_bytes(Encoding.PEM) for one in chain))
+            file.write(
+                key + b"".join(certificate.public_bytes(Encoding.PEM) for certificate in chain)
+            )
             file.flush()
             context.load_cert_chain(file.name, password=password)
     return context

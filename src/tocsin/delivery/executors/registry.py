@@ -44,9 +44,9 @@ class ExecutorRouter:
         self._alias = alias
         self._http = http
         self.prepare, self.begin = http.prepare, http.begin  # Both decline other kinds.
-        self._executors = {one.kind: one for one in (*EXECUTORS, *extra)}
+        self._executors = {executor.kind: executor for executor in (*EXECUTORS, *extra)}
         self.capabilities = frozenset(
-            name for one in self._executors.values() for name in one.capabilities
+            name for executor in self._executors.values() for name in executor.capabilities
         ) | {CAPABILITY, DEFERRED_CAPABILITY, CommandTarget.kind}
         self._vault = vault
         self._may_send = may_send

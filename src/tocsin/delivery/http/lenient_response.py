@@ -163,7 +163,9 @@ class TolerantParser:
             if name.lower() not in _FRAMING:
                 listener.on_header(name, value)
         codings = [
-            one for one in _header_values(headers, b"transfer-encoding") if one != b"identity"
+            coding
+            for coding in _header_values(headers, b"transfer-encoding")
+            if coding != b"identity"
         ]
         length = None if codings else _parse_content_length(headers)
         if codings:
@@ -211,13 +213,13 @@ def _parse_header_lines(lines: Sequence[bytes]) -> Iterator[tuple[bytes, bytes]]
 def _header_values(headers: Sequence[tuple[bytes, bytes]], header: bytes) -> list[bytes]:
     """Return the comma-separated values of all headers with the given name, in lower case."""
     joined = b",".join(value for name, value in headers if name.lower() == header)
-    return [element for one in joined.lower().split(b",") if (element := one.strip())]
+    return [element for part in joined.lower().split(b",") if (element := part.strip())]
 
 
 def _parse_content_length(headers: Sequence[tuple[bytes, bytes]]) -> int | None:
     """Return the content length, or ``None`` if the body ends at EOF."""
-    found = [_NUMBER.match(one) for one in _header_values(headers, b"content-length")]
-    lengths = {int(one[1][:20]) for one in found if one is not None}
+    found = [_NUMBER.match(length) for length in _header_values(headers, b"content-length")]
+    lengths = {int(match[1][:20]) for match in found if match is not None}
     if len(lengths) > 1 or None in found:
         raise HttpParserError("the Content-Length headers conflict or are invalid")
     length = lengths.pop() if lengths else None

@@ -139,7 +139,9 @@ class Pool:
     def unused_spares(self, server: str) -> list[Connection]:
         """Return the connections to a server that were opened in advance and await a call."""
         origins = filter(None, map(self._origins.get, (server, single_use_key(server))))
-        return [one for origin in origins for one in origin.idle if not one.used]
+        return [
+            connection for origin in origins for connection in origin.idle if not connection.used
+        ]
 
     def close_unused_spares(self, server: str) -> None:
         """Close the ``unused_spares`` of a server."""
@@ -307,8 +309,8 @@ class Pool:
     def _close_expired_connections(self) -> None:
         self._sweeper, self._sweep_at = None, inf
         now = monotonic()
-        expired = [*takewhile(lambda one: self._idle[one] <= now, self._idle)]
-        expired += [one for one, expiry in self._reserved.items() if expiry <= now]
+        expired = [*takewhile(lambda connection: self._idle[connection] <= now, self._idle)]
+        expired += [connection for connection, expiry in self._reserved.items() if expiry <= now]
         for connection in expired:
             self._close_idle_connection(connection)
         following = min((next(iter(self._idle.values()), inf), *self._reserved.values()))

@@ -173,7 +173,7 @@ class Preconnector:
         self._timer, self._wake_at = None, inf
         handshakes = self._dialer.handshakes
         # A container may have fewer cores than it sees.
-        each = _HEADROOM * handshakes.cost / min(2, handshakes.threads)
+        cost_per_connection = _HEADROOM * handshakes.cost / min(2, handshakes.threads)
         self._drop_overdue_requests(now)
         if not self._queues:
             self._failed = {key: until for key, until in self._failed.items() if until > now}
@@ -181,12 +181,14 @@ class Preconnector:
         backlog, slack = 0, inf
         for tenth, queue in self._queues.items():
             backlog += len(queue)
-            needed = max(backlog * each, min(backlog * _SPACING + self._duration, _SPREAD))
+            needed = max(
+                backlog * cost_per_connection, min(backlog * _SPACING + self._duration, _SPREAD)
+            )
             slack = min(slack, tenth / 10 - now - MARGIN - needed)
         if slack <= 0:
             # One per tick even if the threads are busy, or cold calls would starve a lone job.
             capacity = max(min(ticks, MAX_BATCH), MAX_BATCH - handshakes.queued)
-            self._open_connections(min(capacity, 1 + int(-slack / each)), now)
+            self._open_connections(min(capacity, 1 + int(-slack / cost_per_connection)), now)
         self._schedule_batch(max(TICK, slack))
 
     def _drop_overdue_requests(self, now: float) -> None:

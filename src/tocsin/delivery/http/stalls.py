@@ -48,6 +48,6 @@ class StallWatch:
         if self._handshakes.queued or now - due > RECHECK:
             return  # The delay may be this node's.
         if spares := self._pool.unused_spares(self._server):
-            last = max(spares, key=lambda one: one.ready_at)
+            last = max(spares, key=lambda spare: spare.ready_at)
             if now - max(self._began, last.ready_at) > STALL + 2 * (last.ready_at - last.opened_at):
                 self._on_stall(self._server)

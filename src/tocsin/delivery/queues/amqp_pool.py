@@ -68,7 +68,7 @@ class _GuardedTransport(TransportFactory):
             found = [origin.host] if origin.literal else await self._resolver.resolve(origin.host)
         except (OSError, UnicodeError) as error:
             raise CallFailed("dns", f"the name {origin.host} cannot be resolved: {error}") from None
-        rules = {one: self._guard.check(origin.host, origin.port, one) for one in found}
+        rules = {address: self._guard.check(origin.host, origin.port, address) for address in found}
         if allowed := [address for address, rule in rules.items() if rule is None]:
             return allowed
         raise CallFailed("blocked", format_blocked_error(origin, found[0], str(rules[found[0]])))
@@ -97,7 +97,7 @@ class _Connection:
     async def channel(self) -> AsyncIterator[AbstractChannel]:
         await asyncio.shield(self._opening)
         async with self._slots:
-            self._idle = [one for one in self._idle if not one.is_closed]
+            self._idle = [channel for channel in self._idle if not channel.is_closed]
             channel = self._idle.pop() if self._idle else await self._open_channel()
             try:
                 yield channel
@@ -110,11 +110,11 @@ class _Connection:
         # The library would reuse the number of a channel that the broker has closed before it
         # confirms that. The broker then ignores the new channel, or closes the connection.
         self._numbered = {
-            number: one
-            for number, one in self._numbered.items()
-            if one is None or not one.is_closed
+            number: channel
+            for number, channel in self._numbered.items()
+            if channel is None or not channel.is_closed
         }
-        number = next(one for one in count(1) if one not in self._numbered)
+        number = next(number for number in count(1) if number not in self._numbered)
         self._numbered[number] = None
         channel = await self._client.channel(number, publisher_confirms=True, on_return_raises=True)
         self._numbered[number] = channel

@@ -59,9 +59,11 @@ class SqsConsumer:
         """
         try:
             self._batch = self._batch or await self._receive()
-            rejected = [one for one in self._batch if not await self._try_ingest(one, now)]
+            rejected = [
+                message for message in self._batch if not await self._try_ingest(message, now)
+            ]
             batch, self._batch = self._batch, []
-            await self._delete([one for one in batch if one not in rejected])
+            await self._delete([message for message in batch if message not in rejected])
             await self._discard_rejected(rejected)
         except NotLeader:
             self._batch = []  # The new leader receives these messages.
@@ -85,7 +87,7 @@ class SqsConsumer:
             },
         )
         messages = msgspec.convert(response.get("Messages") or [], list[_Message], strict=False)
-        return sorted(messages, key=lambda one: one.attributes.sent_timestamp)
+        return sorted(messages, key=lambda message: message.attributes.sent_timestamp)
 
     async def _try_ingest(self, message: _Message, now: Millis) -> bool:
         queued = QueuedMessage(
@@ -116,22 +118,24 @@ class SqsConsumer:
 
     async def _discard_rejected(self, rejected: list[_Message]) -> None:
         spent = [
-            one for one in rejected if one.attributes.approximate_receive_count >= MAX_RECEIVES
+            message
+            for message in rejected
+            if message.attributes.approximate_receive_count >= MAX_RECEIVES
         ]
         if not spent:
             return
         found = await self.queue.call("GetQueueAttributes", {"AttributeNames": ["RedrivePolicy"]})
         if not (found.get("Attributes") or {}).get("RedrivePolicy"):
             await self._delete(spent)
-            for one in spent:
-                log.error("sqs.discarded", queue=self.queue.url, message_id=one.message_id)
+            for message in spent:
+                log.error("sqs.discarded", queue=self.queue.url, message_id=message.message_id)
 
     async def _delete(self, messages: list[_Message]) -> None:
         if not messages:
             return
         entries = [
-            {"Id": str(index), "ReceiptHandle": one.receipt_handle}
-            for index, one in enumerate(messages)
+            {"Id": str(index), "ReceiptHandle": message.receipt_handle}
+            for index, message in enumerate(messages)
         ]
         response = await self.queue.call("DeleteMessageBatch", {"Entries": entries})
         for failed in response.get("Failed") or ():  # These come back, as duplicates.

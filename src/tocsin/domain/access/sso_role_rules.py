@@ -69,12 +69,12 @@ class RoleRule:
 
     def applies_to(self, issuer: str, *, main: str) -> bool:
         """Whether the rule is for this issuer: the one that it names, or else the main one."""
-        named = [one for one in self.conditions if one.claim == "iss"]
-        return all(one.accepts(issuer) for one in named) if named else issuer == main
+        named = [condition for condition in self.conditions if condition.claim == "iss"]
+        return all(rule.accepts(issuer) for rule in named) if named else issuer == main
 
     def matches(self, claim_sets: Sequence[Claims]) -> bool:
         """Whether each condition is met by one of a user's sets of claims."""
-        return all(any(map(one.matches, claim_sets)) for one in self.conditions)
+        return all(any(map(condition.matches, claim_sets)) for condition in self.conditions)
 
 
 def has_verified_email(claims: Claims) -> bool:
@@ -123,31 +123,33 @@ def _parse_rule(text: str) -> RoleRule:
     if namespace != ALL_NAMESPACES and not is_namespace(namespace):
         raise ValueError(f"{namespace!r} is neither a namespace nor *")
     conditions = (
-        Condition(claim=one[1], value=one[3], is_pattern=bool(one[2])) for one in parts if one
+        Condition(claim=part[1], value=part[3], is_pattern=bool(part[2])) for part in parts if part
     )
     return RoleRule(role=Role(role), namespace=namespace, conditions=tuple(conditions))
 
 
 def why_never_matches(rule: RoleRule, issuers: Sequence[str]) -> str | None:
     """Return why no token is expected to match a rule, if so. The main issuer comes first."""
-    covered = [one for one in issuers if rule.applies_to(one, main=issuers[0])]
+    covered = [issuer for issuer in issuers if rule.applies_to(issuer, main=issuers[0])]
     if not covered:
         return f"its iss is none of the configured issuers: {', '.join(issuers)}"
-    for one in rule.conditions:
-        if one.value[0] in "\"'" and one.value[0] == one.value[-1]:
-            return f"the quotes in {one} are compared as well; remove them"
-        if "*" in one.value and not one.is_pattern:
-            return f"= compares * literally; for a pattern write {one.claim}~={one.value}"
-        if re.search(r"&& ?[^=\s]{1,200}=", one.value):
+    for condition in rule.conditions:
+        if condition.value[0] in "\"'" and condition.value[0] == condition.value[-1]:
+            return f"the quotes in {condition} are compared as well; remove them"
+        if "*" in condition.value and not condition.is_pattern:
+            return (
+                f"= compares * literally; for a pattern write {condition.claim}~={condition.value}"
+            )
+        if re.search(r"&& ?[^=\s]{1,200}=", condition.value):
             return "&& needs a space on each side"
-        if one.claim in _SCOPES and " " in one.value:
+        if condition.claim in _SCOPES and " " in condition.value:
             return "a scope has no spaces; join several with &&"
-        if one.claim == "groups" and covered == [_GOOGLE]:
+        if condition.claim == "groups" and covered == [_GOOGLE]:
             return "Google sends no groups; use hd or email"
-        if one.claim in _SINGLE_VALUED and not one.is_pattern:
-            same = (other for other in rule.conditions if other.claim == one.claim)
-            if not all(other.accepts(one.value) for other in same):
-                return f"a token has only one {one.claim}; write a rule for each"
+        if condition.claim in _SINGLE_VALUED and not condition.is_pattern:
+            same = (other for other in rule.conditions if other.claim == condition.claim)
+            if not all(other.accepts(condition.value) for other in same):
+                return f"a token has only one {condition.claim}; write a rule for each"
     return None
 
 

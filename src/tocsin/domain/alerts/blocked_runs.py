@@ -22,7 +22,7 @@ def upstream_key(parent_id: str) -> str:
 def given_up_signal(run: Execution, at: Millis) -> Signal:
     """Build the signal for a run that has missed its period because of its parents."""
     wait = run.parent_wait
-    causes = (wait.causes or [one.id for one in wait.unmet]) if wait else ()
+    causes = (wait.causes or [need.id for need in wait.unmet]) if wait else ()
     names = describe_unmet(wait)[:MAX_NAMES]
     error = f"still waiting for {names}" if run.live else f"skipped after waiting for {names}"
     return _signal(run, Trouble.MISSED, at, error, causes)

@@ -126,8 +126,8 @@ class _IncidentGrouper:
             self._by_cause[state.namespace, state.cause].append(state.id)
         self._memberships: defaultdict[str, dict[str, Subject]] = defaultdict(dict)
         """The incident entries, by job or monitor id and then by incident id."""
-        for one in stored.memberships:
-            self._memberships[one.subject.id][one.incident_id] = one.subject
+        for membership in stored.memberships:
+            self._memberships[membership.subject.id][membership.incident_id] = membership.subject
 
     def mark_down(self, signal: Signal) -> None:
         info = self._stored.subjects.get(signal.id)
@@ -252,11 +252,11 @@ class _IncidentGrouper:
 
         A parent that goes down after its children joins theirs. Returns whether one was joined.
         """
-        of_parents = [self._find_open_incident(one) for one in signal.blocked_by]
+        of_parents = [self._find_open_incident(parent) for parent in signal.blocked_by]
         candidates = of_parents.copy()
         for parent_id in (*signal.blocked_by, info.id):
             others = self._by_cause[info.namespace, upstream_key(parent_id)]
-            candidates += (self._incidents[one] for one in others)
+            candidates += (self._incidents[incident_id] for incident_id in others)
         for state in filter(None, candidates):
             # Whoever has acknowledged the cause has done so for its effects, but not for others.
             is_known = state in of_parents and set(alert.channels).issubset(state.route or ())
@@ -281,8 +281,15 @@ class _IncidentGrouper:
             candidates.append(parent)
             cause = info.parent_grouping_key  # Groups the siblings if they cannot join the parent.
         if cause is not None:
-            same_cause = (self._incidents[one] for one in self._by_cause[info.namespace, cause])
-            candidates += (one for one in same_cause if self._can_share_incident(one, info, alert))
+            same_cause = (
+                self._incidents[incident_id]
+                for incident_id in self._by_cause[info.namespace, cause]
+            )
+            candidates += (
+                candidate
+                for candidate in same_cause
+                if self._can_share_incident(candidate, info, alert)
+            )
         for state in candidates:
             fits = state.subjects < MAX_SUBJECTS or state.id in self._memberships[info.id]
             if fits and _can_join_incident(state, alert):
@@ -362,7 +369,9 @@ class _IncidentGrouper:
 
 def _outranks(before: Subject, new: Subject) -> bool:
     """Whether an incident keeps showing a subject's problem instead of another that follows it."""
-    old_rank, new_rank = (SEVERITY_RANK[DEFAULT_SEVERITY[one.trouble]] for one in (before, new))
+    old_rank, new_rank = (
+        SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
+    )
     # An error is more useful than the miss that follows it.
     return before.trouble is Trouble.FAILED or (new.kind is SubjectKind.JOB and old_rank > new_rank)
 

@@ -176,7 +176,7 @@ class Incident:
     @property
     def down(self) -> tuple[Subject, ...]:
         """The incident's jobs and monitors that have not recovered."""
-        return tuple(one for one in self.subjects if one.recovered_at is None)
+        return tuple(subject for subject in self.subjects if subject.recovered_at is None)
 
     @property
     def subject_count(self) -> int:
@@ -219,6 +219,6 @@ def measure_downtime(
     Both can be earlier than its opening and closing, such as when they were reported late.
     The time between a recovery and a relapse does not count.
     """
-    began = min([opened_at, *(one.since for one in subjects)])
-    ends = [one.recovered_at or closed_at for one in subjects]
+    began = min([opened_at, *(subject.since for subject in subjects)])
+    ends = [subject.recovered_at or closed_at for subject in subjects]
     return max(0, (max(ends) if ends and all_listed else closed_at) - began + relapse_offset)

@@ -39,7 +39,9 @@ def summarize_incidents(
     ordered = chain((group[:1] for group in groups), (group[1:] for group in groups))
     subjects = tuple(islice(chain.from_iterable(ordered), listed))
     is_open = any(incident.open for incident in incidents)
-    more = sum(one.down_count or one.subject_count for one in incidents) - len(subjects)
+    more = sum(incident.down_count or incident.subject_count for incident in incidents) - len(
+        subjects
+    )
     by_hand = any(incident.closing is Closing.BY_HAND for incident in incidents)
     closing = Closing.BY_HAND if by_hand else Closing.RECOVERED
     severities = (incident.severity for incident in incidents)
@@ -56,7 +58,9 @@ def summarize_incidents(
         updated_at=now,
         closed_at=None if is_open else now,
         closing=None if is_open else closing,
-        unreached=tuple(dict(pair for one in incidents for pair in one.unreached).items()),
+        unreached=tuple(
+            dict(pair for incident in incidents for pair in incident.unreached).items()
+        ),
     )
 
 

@@ -162,7 +162,7 @@ def _update_from_alerts(
         state = replace(state, last_join_down=max(alert.subject.joined for alert in alerts))
     return replace(
         apply_rules(state, [alert.rule for alert in active or alerts]),
-        route=tuple(dict.fromkeys(name for one in active or alerts for name in one.channels)),
+        route=tuple(dict.fromkeys(name for alert in active or alerts for name in alert.channels)),
         muted=all(alert.muted for alert in active or alerts),
         silenced_until=None if active else min(alert.silenced_until or 0 for alert in alerts),
     )

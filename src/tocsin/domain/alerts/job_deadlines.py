@@ -71,7 +71,9 @@ class Allowance:
             return 0
         policy = self.spec.retry
         retry = replace(policy, jitter=0)
-        delays = sum(retry.delay(one, execution_id="") for one in range(1, retry.max_attempts))
+        delays = sum(
+            retry.delay(attempt, execution_id="") for attempt in range(1, retry.max_attempts)
+        )
         attempts = retry.max_attempts * (self.spec.target.expected_duration or 0)
         total = attempts + round(delays * (1 + policy.jitter))
         # A timeout cannot interrupt every target.
@@ -121,11 +123,11 @@ def was_replaced_by_newer_run(execution: Execution) -> bool:
 def list_losses(executions: Iterable[Execution], lost: LostPeriods) -> list[Execution]:
     """Return the executions that belong to a job's lost periods."""
     return [
-        one
-        for one in executions
-        if one.state in {State.SKIPPED, State.CANCELLED}
-        and (one.finished_at or 0) >= lost.ended_at
-        and (needs_deadline(one) or is_miss(one))
+        execution
+        for execution in executions
+        if execution.state in {State.SKIPPED, State.CANCELLED}
+        and (execution.finished_at or 0) >= lost.ended_at
+        and (needs_deadline(execution) or is_miss(execution))
     ]
 
 

@@ -95,16 +95,16 @@ def check_job(activity: JobActivity, now: Millis) -> Verdict:
     """Decide what to report about a job, and when to check it again."""
     activity = replace(activity, lost=_remaining_losses(activity))
     problems = _list_problems(activity, now)
-    overdue = [one for one in problems if one.at <= now]
+    overdue = [problem for problem in problems if problem.at <= now]
     success = _unreported_success(activity)
     signal = None
     if overdue:
-        worst = next((one for one in overdue if activity.rule.covers(one)), overdue[0])
+        worst = next((run for run in overdue if activity.rule.covers(run)), overdue[0])
         signal = replace(worst, after_success=success is not None)
     elif success is not None and not _is_reported_run_unfinished(activity):
         limits = RunLimits.from_rules([activity.rule])
         signal = late_or_slow_signal(success, limits) or replace(recovery_signal(success), at=now)
-    times = [one.at for one in problems if one.at > now]
+    times = [problem.at for problem in problems if problem.at > now]
     unclaimed = activity.unclaimed_due
     if activity.unfinished or (unclaimed is not None and unclaimed <= now):
         times.append(now + START_WITHIN)  # No run that is added later has an earlier deadline.
@@ -116,21 +116,22 @@ def check_job(activity: JobActivity, now: Millis) -> Verdict:
 def prevents_recovery(activity: JobActivity, now: Millis) -> bool:
     """Whether a job that has just succeeded is still down for another reason."""
     return _is_reported_run_unfinished(activity) or any(
-        one.at <= now for one in _list_problems(activity, now)
+        problem.at <= now for problem in _list_problems(activity, now)
     )
 
 
 def _is_reported_run_unfinished(activity: JobActivity) -> bool:
     subject = activity.subject
     return subject is not None and any(
-        one.id == subject.execution_id for one in (*activity.unfinished, *activity.awaiting_parents)
+        execution.id == subject.execution_id
+        for execution in (*activity.unfinished, *activity.awaiting_parents)
     )
 
 
 def _latest_success(activity: JobActivity) -> Execution | None:
     job, runs = activity.job, (*activity.recent, *activity.marked)
     successes = (run for run in runs if job is not None and can_recover(job, run))
-    return max(successes, key=lambda one: one.logical_time, default=None)
+    return max(successes, key=lambda execution: execution.logical_time, default=None)
 
 
 def _unreported_success(activity: JobActivity) -> Execution | None:
@@ -150,10 +151,12 @@ def _remaining_losses(activity: JobActivity) -> LostPeriods | None:
     made_up_for = (
         success is not None
         and (success.finished_at or 0) >= lost.due
-        and all(stands_for(success, one) for one in losses)
+        and all(stands_for(success, loss) for loss in losses)
     )
-    removed = job is not None and losses and all(was_rescheduled(one, job) for one in losses)
-    dismissed = all(one.at <= activity.dismissed_at for one in _loss_problems(activity, lost))
+    removed = job is not None and losses and all(was_rescheduled(loss, job) for loss in losses)
+    dismissed = all(
+        problem.at <= activity.dismissed_at for problem in _loss_problems(activity, lost)
+    )
     return None if made_up_for or removed or dismissed else lost
 
 
@@ -162,13 +165,17 @@ def _list_problems(activity: JobActivity, now: Millis) -> list[Signal]:
     found = [
         *(() if activity.lost is None else _loss_problems(activity, activity.lost)),
         *_deadline_problems(activity, now),
-        *(one for run in activity.unfinished for one in _early_problems(activity, run, now)),
+        *(
+            problem
+            for run in activity.unfinished
+            for problem in _early_problems(activity, run, now)
+        ),
         *_unclaimed_problems(activity),
         *_parent_wait_problems(activity),
         *_skipped_share_problems(activity),
     ]
-    new = (one for one in found if one.at > activity.dismissed_at)
-    return sorted(new, key=lambda one: _WORST_FIRST.index(one.trouble or Trouble.FAILED))
+    new = (problem for problem in found if problem.at > activity.dismissed_at)
+    return sorted(new, key=lambda problem: _WORST_FIRST.index(problem.trouble or Trouble.FAILED))
 
 
 def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]:
@@ -177,16 +184,18 @@ def _loss_problems(activity: JobActivity, lost: LostPeriods) -> Iterator[Signal]
     if is_latest and is_miss(losses[0]):
         yield miss_signal(losses[0])
         return
-    running = any(one.state is State.CLAIMED for one in activity.unfinished)
+    running = any(execution.state is State.CLAIMED for execution in activity.unfinished)
     at = activity.allowance.loss_deadline(lost, running=running)
-    reasons = [EXPLANATIONS[one.reason] for one in losses if one.reason in EXPLANATIONS][:1]
-    never_started = bool(activity.replaced) and not any(one.owner for one in losses)
+    reasons = [EXPLANATIONS[loss.reason] for loss in losses if loss.reason in EXPLANATIONS][:1]
+    never_started = bool(activity.replaced) and not any(loss.owner for loss in losses)
     if _pool(activity) and (activity.pool_waits or never_started):
         reasons.append(_describe_pool_wait(activity))
     count = max(1, activity.failures + activity.replaced)
     problem = _problem(activity, Trouble.MISSED, at, since=lost.due, error="; ".join(reasons))
     problem = replace(problem, execution_id=losses[0].id if losses else None)
-    failures = (_last_failed_attempt(one, lost.due) for one in (*losses, *activity.unfinished))
+    failures = (
+        _last_failed_attempt(execution, lost.due) for execution in (*losses, *activity.unfinished)
+    )
     if failure := next(filter(None, failures), None):
         error = "; ".join(filter(None, (failure.error, *reasons)))
         yield replace(failure, at=at, count=count, error=error[:MAX_ERROR])
@@ -257,22 +266,26 @@ def _parent_wait_problems(activity: JobActivity) -> Iterator[Signal]:
 def _skipped_share_problems(activity: JobActivity) -> Iterator[Signal]:
     limit, left, count = activity.rule.skipped_percent, SKIP_WINDOW, 0
     skipped = []
-    for one in activity.scheduled:
-        fire_times = min(left, one.skipped_count or 1)
+    for execution in activity.scheduled:
+        fire_times = min(left, execution.skipped_count or 1)
         left -= fire_times
-        if fire_times and (one.reason in OVERLAP_SKIPS or one.reason is Reason.REPLACED):
+        if fire_times and (
+            execution.reason in OVERLAP_SKIPS or execution.reason is Reason.REPLACED
+        ):
             count += fire_times
-            skipped.append(one)
+            skipped.append(execution)
     if limit is not None and 100 * count > limit * SKIP_WINDOW:
         error = f"{count} of the last {SKIP_WINDOW} runs were skipped or replaced; "
         error += f"the rule {activity.rule.name} allows {limit}%"
-        at = max(one.finished_at or one.due for one in skipped)
+        at = max(execution.finished_at or execution.due for execution in skipped)
         problem = _problem(activity, Trouble.MISSED, at, since=skipped[-1].due, error=error)
         yield replace(problem, execution_id=skipped[0].id, cause="skipped")
 
 
 def _last_failed_attempt(run: Execution, since: Millis) -> Signal | None:
-    attempts = tuple(one for one in run.attempts if one.error_kind is not ErrorKind.CANCELLED)
+    attempts = tuple(
+        attempt for attempt in run.attempts if attempt.error_kind is not ErrorKind.CANCELLED
+    )
     if not attempts or attempts[-1].error_kind is None:
         return None
     return failure_signal(replace(run, attempts=attempts), count=1, since=since)

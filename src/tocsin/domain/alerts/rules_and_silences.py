@@ -145,9 +145,11 @@ class RunLimits:
         """Return the strictest start delay and duration limits among the rules."""
         known = list(rules)
         return cls(
-            late=min((one.late for one in known if one.late is not None), default=None),
-            longest=min((one.longest for one in known if one.longest is not None), default=None),
-            has_skip_limit=any(one.skipped_percent is not None for one in known),
+            late=min((limits.late for limits in known if limits.late is not None), default=None),
+            longest=min(
+                (limits.longest for limits in known if limits.longest is not None), default=None
+            ),
+            has_skip_limit=any(limits.skipped_percent is not None for limits in known),
         )
 
 
@@ -249,7 +251,9 @@ class AlertPolicy:
         named = rule.channels if overrides is None else overrides
         muted = named is not None and not named
         channels = self.resolve_channels(named)
-        if channels and (boards := [one.channel for one in self.boards if one.applies_to(subject)]):
+        if channels and (
+            boards := [board.channel for board in self.boards if board.applies_to(subject)]
+        ):
             channels = self.resolve_channels([*channels, *boards])
         times, rank = self._silence_times(now), SEVERITY_RANK[severity]
         ends = [
@@ -277,14 +281,19 @@ class AlertPolicy:
             return ()
         enabled = {channel.name for channel in self.channels if channel.enabled}
         return (
-            tuple(one for one in dict.fromkeys(names or ()) if one in enabled)
+            tuple(name for name in dict.fromkeys(names or ()) if name in enabled)
             or self.fallback_channels()
         )
 
     def fallback_channels(self, excluded: Sequence[str] = ()) -> tuple[str, ...]:
         """Return the enabled default channels, or else the first enabled channel by name."""
-        usable = [one for one in self.channels if one.enabled and one.name not in excluded]
-        return tuple(one.name for one in [one for one in usable if one.default] or usable[:1])
+        usable = [
+            channel for channel in self.channels if channel.enabled and channel.name not in excluded
+        ]
+        return tuple(
+            channel.name
+            for channel in [channel for channel in usable if channel.default] or usable[:1]
+        )
 
     def next_silence_change(self, now: Millis) -> Millis | None:
         """Return when a silence next starts or ends."""

@@ -135,7 +135,7 @@ def build_timeline(
     closed_at = state.closed_at or FOREVER
     actions: list[IncidentEvent] = []
     silences: set[str] = set()
-    for entry in sorted(entries, key=lambda one: one.id):
+    for entry in sorted(entries, key=lambda entry: entry.id):
         if entry.action in SILENCE_ACTIONS:
             event = _silence_event(entry, subjects, calendars)
         else:
@@ -154,31 +154,31 @@ def build_timeline(
     # Events of the same instant keep this order.
     events = [*_down_events(subjects), opened, *actions, *_recovery_events(subjects)]
     closing = state.closing_reason
-    if closing is not None and not any(one.kind is _Kind.CLOSED for one in actions):
+    if closing is not None and not any(action.kind is _Kind.CLOSED for action in actions):
         detail = None if closing is Closing.BY_HAND else closing.replace("_", " ")
         events += [IncidentEvent(at=closed_at, kind=_Kind.CLOSED, template="Closed", detail=detail)]
-    return list(_merge(sorted([*events, *deliveries], key=lambda one: one.at)))
+    return list(_merge(sorted([*events, *deliveries], key=lambda event: event.at)))
 
 
 def _down_events(subjects: Sequence[Subject]) -> Iterator[IncidentEvent]:
-    for one in subjects:
+    for subject in subjects:
         yield IncidentEvent(
-            at=one.since,
+            at=subject.since,
             kind=_Kind.DOWN,
             template="{names} went down",
-            names=(one.name,),
-            detail=one.trouble.replace("_", " "),
+            names=(subject.name,),
+            detail=subject.trouble.replace("_", " "),
         )
 
 
 def _recovery_events(subjects: Sequence[Subject]) -> Iterator[IncidentEvent]:
-    for one in subjects:
-        if one.recovered_at is not None and not one.set_aside:
+    for subject in subjects:
+        if subject.recovered_at is not None and not subject.set_aside:
             yield IncidentEvent(
-                at=one.recovered_at,
+                at=subject.recovered_at,
                 kind=_Kind.RECOVERED,
                 template="{names} recovered",
-                names=(one.name,),
+                names=(subject.name,),
             )
 
 
@@ -240,16 +240,16 @@ def _covered_names(
     silence = silence_from_json(entry.subject.name, stored)
     if silence.active_until(entry.at) is None:
         return silence, ()
-    return silence, tuple(one.name for one in silence.scope.select(subjects))
+    return silence, tuple(subject.name for subject in silence.scope.select(subjects))
 
 
 def _merge(events: Sequence[IncidentEvent]) -> Iterator[IncidentEvent]:
-    for _, alike in groupby(events, key=lambda one: replace(one, at=0, names=())):
+    for _, alike in groupby(events, key=lambda event: replace(event, at=0, names=())):
         batches: list[list[IncidentEvent]] = []
         for event in alike:
             if not batches or event.at - batches[-1][-1].at > MERGE_WITHIN:
                 batches.append([])
             batches[-1].append(event)
         for batch in batches:
-            names = sorted({name for one in batch for name in one.names})
+            names = sorted({name for event in batch for name in event.names})
             yield replace(batch[0], names=tuple(names), count=len(batch))

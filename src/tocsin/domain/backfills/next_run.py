@@ -82,7 +82,9 @@ def _check_needs(
     if not is_standby or backfill.all or backfill.variant or period.key.time < job.created_at:
         return []
     checked = check_period(reader, job, period)
-    return [one for one in checked if one.need.standby and one.standing is Standing.NOT_NEEDED]
+    return [
+        check for check in checked if check.need.standby and check.standing is Standing.NOT_NEEDED
+    ]
 
 
 def _wait(backfill: Backfill, wait: Wait, now: Millis) -> Turn:

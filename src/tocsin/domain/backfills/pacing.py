@@ -64,7 +64,9 @@ def estimate_duration(spec: JobSpec, successes: Sequence[Execution], waited: Mil
     """
     if not successes:
         return max(_START_MARGIN, min(_FIRST_GUESS - waited, _longest_duration(spec, 0)))
-    longest = max((one.attempts[-1].duration_ms for one in successes if one.attempts), default=0)
+    longest = max(
+        (success.attempts[-1].duration_ms for success in successes if success.attempts), default=0
+    )
     return round(2 * longest) + _START_MARGIN
 
 
@@ -162,8 +164,8 @@ def _find_obstacle(period: Millis, around: Surroundings, now: Millis) -> Wait | 
     spec = around.job.spec
     exclusive = spec.applied_overlap is not Overlap.ALLOW
     if any(
-        exclusive or one.trigger is TriggerKind.BACKFILL or one.logical_time == period
-        for one in around.unfinished
+        exclusive or run.trigger is TriggerKind.BACKFILL or run.logical_time == period
+        for run in around.unfinished
     ):
         return Wait.OTHER_RUN
     if exclusive and around.next_due is not None:

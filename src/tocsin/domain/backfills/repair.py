@@ -186,7 +186,9 @@ class _Planner:
                 self._inherit_obstacle(node)
             wanted = [node.period for node in nodes if not (node.advice or node.waits)]
             self._release_covered(nodes, wanted)
-            leftovers += [Leftover(one.job, one.period, one.advice) for one in nodes if one.advice]
+            leftovers += [
+                Leftover(node.job, node.period, node.advice) for node in nodes if node.advice
+            ]
             if wanted:
                 steps[job_id] = Selection(
                     job=nodes[0].job,

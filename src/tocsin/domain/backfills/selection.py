@@ -94,7 +94,8 @@ def select_downstream(
     for job, parent_ids in chain[1:]:
         parents = [selected[parent_id] for parent_id in parent_ids]
         rerun = [
-            _list_spans(job, parent, [one.key.time for one in parent.wanted]) for parent in parents
+            _list_spans(job, parent, [period.key.time for period in parent.wanted])
+            for parent in parents
         ]
         whole = [_list_spans(job, parent, parent.scheduled) for parent in parents]
         times = _list_times(reader, job, whole, rerun, named=can_see(job))

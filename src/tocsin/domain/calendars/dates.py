@@ -129,7 +129,7 @@ def _resembles_date(cell: str) -> bool:
 
 
 def _split_cells(line: str) -> list[str]:
-    delimiter = next((one for one in "\t;|" if one in line), ",")
+    delimiter = next((separator for separator in "\t;|" if separator in line), ",")
     if delimiter == "," and _read_date(line) and not _read_date(line.partition(",")[0]):
         return [" ".join(line.split())]  # The comma belongs to "January 4, 2027".
     (cells,) = csv.reader([line or " "], delimiter=delimiter, skipinitialspace=True)

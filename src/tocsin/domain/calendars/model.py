@@ -85,7 +85,11 @@ class Calendar:
             yield from ((day, (False, name)) for day, name in self.holidays.closed.items())
             yield from ((day, (True, "")) for day in self.holidays.workdays)
         for is_open, ranges in ((False, self.closed), (True, self.open)):
-            yield from ((day, (is_open, one.name)) for one in ranges for day in one.days)
+            yield from (
+                (day, (is_open, date_range.name))
+                for date_range in ranges
+                for day in date_range.days
+            )
 
 
 def format_day(day: int) -> str:

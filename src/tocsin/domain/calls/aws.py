@@ -72,9 +72,11 @@ def parse_host(host: str) -> tuple[str, str] | None:
     found = _HOST.fullmatch(host)
     if found is None:
         return None
-    labels = [one.removesuffix("-fips") for one in found[1].split(".") if one not in _NO_SERVICE]
+    labels = [
+        label.removesuffix("-fips") for label in found[1].split(".") if label not in _NO_SERVICE
+    ]
     region = next(filter(_REGION.fullmatch, reversed(labels[-2:])), "")
-    labels = [one for one in labels if one != region] or [""]
+    labels = [label for label in labels if label != region] or [""]
     service = _signing_name(labels[-2:]) or _signing_name(labels[-1:]) or labels[-1]
     return service, "us-east-1" if service in _SIGNED_FOR_US_EAST else region
 

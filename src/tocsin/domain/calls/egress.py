@@ -52,14 +52,14 @@ class HostRule:
 
 def parse_host_rules(text: str) -> tuple[HostRule, ...]:
     """Parse comma-separated networks and hosts; raises ``ValueError`` for an invalid entry."""
-    return tuple(_parse_host_rule(one.strip()) for one in text.split(",") if one.strip())
+    return tuple(_parse_host_rule(entry.strip()) for entry in text.split(",") if entry.strip())
 
 
 def parse_ports(text: str) -> tuple[range, ...]:
     """Parse comma-separated ports and port ranges; raises ``ValueError`` for an invalid entry."""
     found = []
-    for one in text.split(","):
-        word = one.strip()
+    for entry in text.split(","):
+        word = entry.strip()
         if not word:
             continue
         match = _PORTS.fullmatch(word)
@@ -142,10 +142,10 @@ class EgressRules:
 
         ``own`` is the node's own address, to be added to the allow list.
         """
-        denied = [one.strip() for one in deny.split(",")]
+        denied = [entry.strip() for entry in deny.split(",")]
         return cls(
             allow=parse_host_rules(f"{allow},{own}"),
-            deny=parse_host_rules(",".join(one for one in denied if one != "*")),
+            deny=parse_host_rules(",".join(entry for entry in denied if entry != "*")),
             only_allowed="*" in denied,
             ports=parse_ports(ports),
         )
@@ -171,7 +171,7 @@ class EgressRules:
         if address is not None:
             return self._check_address(host, port, address)
         if host == "localhost" or host.endswith(".localhost"):
-            reasons = [self._check_address(host, port, one) for one in _LOOPBACK]
+            reasons = [self._check_address(host, port, loopback) for loopback in _LOOPBACK]
             return None if None in reasons else reasons[0]
         for rule in self.deny:
             if rule.network is None and rule.matches(host, port, ()):
@@ -198,7 +198,7 @@ class EgressRules:
         for rule in self.allow:
             # An ambiguous address must be allowed in every interpretation.
             matches = rule.matches(host, port, (address,)) or (
-                bool(inner) and all(rule.matches(host, port, (one,)) for one in inner)
+                bool(inner) and all(rule.matches(host, port, (embedded,)) for embedded in inner)
             )
             if matches and (
                 rule.network is not None or not (special and requires_network_rule(address))

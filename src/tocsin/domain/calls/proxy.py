@@ -87,7 +87,7 @@ class ProxyRules:
         if isinstance(address, IPv6Address) and address in _MAPPED:
             address = address.ipv4_mapped
         name = host.rstrip(".")
-        if any(one.matches(name, port, address) for one in self.direct):
+        if any(rule.matches(name, port, address) for rule in self.direct):
             return None
         return self.proxy
 

@@ -59,11 +59,11 @@ class TimerReplanner:
             return None
         after = now
         patterns = schedule.cron_fields()
-        if all(one.fixed for one in patterns):
+        if all(pattern.fixed for pattern in patterns):
             second = fire_at // 1_000
             start, _, offset, until_start = before.period_at(second)
             # At a change of the clocks it may stand for a local time that they skip.
-            if second == start and all(one.fires_skipped for one in patterns):
+            if second == start and all(pattern.fires_skipped for pattern in patterns):
                 offset = min(offset, until_start)
             wall = fire_at + 1_000 * offset
             present = zone_offsets(schedule.timezone)

@@ -26,12 +26,12 @@ def check_runners(
     runners: Sequence[Runner], open_problems: Sequence[Problem], now: Millis
 ) -> Iterator[Problem]:
     """Yield the problems of runners, and dismiss those of removed and drained ones."""
-    watched = {(one.namespace, one.name): one for one in runners if not one.drained}
-    known = [one for one in open_problems if one.component == RUNNER_OFFLINE.component]
+    watched = {(runner.namespace, runner.name): runner for runner in runners if not runner.drained}
+    known = [problem for problem in open_problems if problem.component == RUNNER_OFFLINE.component]
     for problem in known:
         if (problem.namespace, problem.name) not in watched:
             yield replace(problem, dismissed=True)
-    noticed = {(one.namespace, one.name) for one in known}
+    noticed = {(problem.namespace, problem.name) for problem in known}
     for key, runner in watched.items():
         if key in noticed or now - (runner.last_seen_at or runner.created_at) < LONG_GONE:
             yield from _runner_problems(runner, now)

@@ -88,7 +88,7 @@ def _list_faults(source: Source, now: Millis) -> Iterator[tuple[str, str]]:
             ),
         )
     elif inventory and inventory.warnings:
-        warnings = "; ".join(f"{each.key}: {each.message}" for each in inventory.warnings)
+        warnings = "; ".join(f"{warning.key}: {warning.message}" for warning in inventory.warnings)
         yield (
             f"Not every entry is fully monitored: {warnings}",
             (

@@ -146,7 +146,7 @@ class ProblemTracker:
             self._seen_since, self._absent_since = {}, {}
         self._round_at = now
         seen = _merge_reports(found.seen)
-        stored = {one.problem.id: one for one in found.stored}
+        stored = {tracked.problem.id: tracked for tracked in found.stored}
         absent = stored.keys() - seen.keys() if found.complete else set()
         self._seen_since = {key: self._seen_since.get(key, now) for key in seen}
         self._absent_since = {key: self._absent_since.get(key, now) for key in sorted(absent)}
@@ -202,7 +202,9 @@ def _merge_reports(
 ) -> dict[str, tuple[Problem, tuple[str, ...]]]:
     """Return each problem once, as the first node with the worst report describes it."""
     merged: dict[str, tuple[Problem, tuple[str, ...]]] = {}
-    for problem, node in sorted(reports, key=lambda one: (not one[0].critical, one[1] or "")):
+    for problem, node in sorted(
+        reports, key=lambda report: (not report[0].critical, report[1] or "")
+    ):
         first, nodes = merged.get(key := problem.id, (problem, ()))
         merged[key] = first, nodes if node is None else tuple(sorted({*nodes, node}))
     return merged

@@ -169,7 +169,7 @@ class IdentityGrants:
 
     def __init__(self, setting: str = "") -> None:
         """Parse ``CLOUD:NAMESPACE`` pairs such as ``aws:billing``, or raise ``ValueError``."""
-        self._grants = {one.strip() for one in setting.split(",")} - {""}
+        self._grants = {entry.strip() for entry in setting.split(",")} - {""}
         for grant in self._grants:
             cloud, _, name = grant.partition(":")
             if cloud not in _CLOUD_LIBRARIES or not (name == ALL_NAMESPACES or is_namespace(name)):
@@ -177,7 +177,9 @@ class IdentityGrants:
 
     def find_problem(self, namespace: str, credential: Credential) -> str | None:
         """Return an error if a credential uses a node identity that the namespace may not use."""
-        grant, wildcard = (f"{credential.provider}:{one}" for one in (namespace, ALL_NAMESPACES))
+        grant, wildcard = (
+            f"{credential.provider}:{allowed}" for allowed in (namespace, ALL_NAMESPACES)
+        )
         if not credential.node_identity or self._grants & {grant, wildcard}:
             return None
         return f"the node's identity is not granted; add {grant} to TOCSIN_NODE_IDENTITY"

@@ -138,7 +138,9 @@ def _check_duration(run: DeferredRun, policy: AlertPolicy, now: Millis) -> Defer
     attempt = run.attempt
     if run.job is None or attempt.phase is not Phase.RUNNING or attempt.overran or attempt.silent:
         return run
-    if awaits_runner(run) and not any(one.running for one in progress_by_runner(run).values()):
+    if awaits_runner(run) and not any(
+        progress.running for progress in progress_by_runner(run).values()
+    ):
         return run
     signal = overrun_signal(run.job, attempt.started_at, policy, now, execution_id=run.execution.id)
     if signal is None:

@@ -142,12 +142,12 @@ def find_cycle(start: str, parents: Mapping[str, Collection[str]]) -> list[str] 
     reached_from: dict[str, str] = {}
     level = [start]
     while level and start not in reached_from:
-        links = [(child, one) for child in level for one in parents.get(child, ())]
+        links = [(child, parent) for child in level for parent in parents.get(child, ())]
         level = []
-        for child, one in links:
-            if one not in reached_from:
-                reached_from[one] = child
-                level.append(one)
+        for child, parent in links:
+            if parent not in reached_from:
+                reached_from[parent] = child
+                level.append(parent)
     if start not in reached_from:
         return None
     path = [start, reached_from[start]]

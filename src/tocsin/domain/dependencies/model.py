@@ -88,4 +88,4 @@ class ParentWait(Value, frozen=True, kw_only=True, omit_defaults=True):
     @property
     def unmet(self) -> list[Need]:
         """The needs that keep the run waiting."""
-        return [one for one in self.needs if not one.met]
+        return [need for need in self.needs if not need.met]

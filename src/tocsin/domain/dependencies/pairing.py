@@ -169,7 +169,7 @@ def find_report_results(
     succeeded = after.succeeded_at != before.succeeded_at
     ended = find_run(before, report.run) if succeeded and report.run else None
     found = find_monitor_results(monitor, after, ended)
-    return [one for one in found if succeeded or not one.succeeded]
+    return [result for result in found if succeeded or not result.succeeded]
 
 
 def find_past_results(monitor: Monitor, history: Sequence[Report]) -> Iterator[ParentResult]:

@@ -102,11 +102,13 @@ def revise_waiting(
 
     Returns those that it changes, in their new state, and the revision for the following ones.
     """
-    revised = [_revise_execution(revision, job, one, now) for one in waiting]
+    revised = [_revise_execution(revision, job, execution, now) for execution in waiting]
     if revision.new_overlap:
-        live = [one for one in revised if one.live and not one.awaits_parents]
+        live = [
+            execution for execution in revised if execution.live and not execution.awaits_parents
+        ]
         admitted, revision = _apply_overlap(revision, job.spec, live, now)
-        revised = [admitted.get(one.id, one) for one in revised]
+        revised = [admitted.get(execution.id, execution) for execution in revised]
     changed = [after for before, after in zip(waiting, revised, strict=True) if after != before]
     return changed, revision
 
@@ -131,27 +133,29 @@ def _apply_overlap(
     These queue instead.
     """
     overlap, live = spec.execution_overlap, revision.ahead
-    droppable = [one.id for one in waiting if is_droppable(one)]
+    droppable = [execution.id for execution in waiting if is_droppable(execution)]
     newest = droppable[-1] if droppable and overlap is Overlap.REPLACE else None
     replaced = set(droppable[:-1] if newest else ())
     skippable = set(droppable)
     admitted = {}
-    for one in waiting:
-        scheduled = is_for_scheduled_time(one, spec)
+    for execution in waiting:
+        scheduled = is_for_scheduled_time(execution, spec)
         decision = apply_overlap_policy(overlap, live, scheduled=scheduled)
-        if one.id in replaced:
-            admitted[one.id] = close_execution(one, State.CANCELLED, Reason.REPLACED, now)
-        elif one.id in skippable and decision.state is State.SKIPPED:
-            admitted[one.id] = close_execution(one, State.SKIPPED, decision.reason, now)
+        if execution.id in replaced:
+            admitted[execution.id] = close_execution(
+                execution, State.CANCELLED, Reason.REPLACED, now
+            )
+        elif execution.id in skippable and decision.state is State.SKIPPED:
+            admitted[execution.id] = close_execution(execution, State.SKIPPED, decision.reason, now)
         elif overlap is Overlap.ALLOW:
             waits = spec.applied_overlap is Overlap.QUEUE and count_free_places(live) <= 0
             live = replace(live, running=live.running + 1)
-            admitted[one.id] = replace(one, queued=waits and one.queued)
+            admitted[execution.id] = replace(execution, queued=waits and execution.queued)
         elif live.running:
             live = replace(live, queued=live.queued + 1, triggered=live.triggered + (not scheduled))
-            pending = mark_pending(one, one.available_at or now)
-            admitted[one.id] = replace(pending, queued=True, exact=True)
+            pending = mark_pending(execution, execution.available_at or now)
+            admitted[execution.id] = replace(pending, queued=True, exact=True)
         else:
             live = replace(live, running=1)
-            admitted[one.id] = replace(one, queued=False, exact=True)
+            admitted[execution.id] = replace(execution, queued=False, exact=True)
     return admitted, replace(revision, ahead=live, newest=newest)

@@ -52,7 +52,7 @@ def _is_user_decision(reason: Reason) -> bool:
 
 def _was_in_trouble(execution: Execution) -> bool:
     """Whether a cancelled run had failed an attempt, or had waited too long to be on time."""
-    if any(one.error_kind is not ErrorKind.CANCELLED for one in execution.attempts):
+    if any(attempt.error_kind is not ErrorKind.CANCELLED for attempt in execution.attempts):
         return True
     # The attempt of a call in progress is not stored yet, but its node owns the execution. Only
     # a request aborts a call; a pause, edit or deletion cancels a claim that has not started.

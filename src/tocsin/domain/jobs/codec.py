@@ -54,7 +54,7 @@ _CODECS: dict[object, _Codec[Any] | None] = {
     ),
     Mapping[str, Parameter]: _Codec(parameters_to_json, parameters_from_json),
     tuple[Parent, ...]: _Codec(
-        lambda parents: [one.to_json() for one in parents],
+        lambda parents: [parent.to_json() for parent in parents],
         lambda data: tuple(map(parent_from_json, data)),
     ),
     Duration: _Codec(format_duration, parse_duration),

@@ -145,20 +145,20 @@ class JobSpec(Value, frozen=True, kw_only=True, gc=False):
         return 0 if key is None else lane_for_key(key)
 
 
-def same_spec(one: JobSpec, other: JobSpec) -> bool:
+def same_spec(first: JobSpec, other: JobSpec) -> bool:
     """Whether two job definitions are equal, treating 1, 1.0 and true as different values."""
     return (
-        one == other
-        and same_json(one.metadata, other.metadata)
-        and same_json(one.target.to_json(), other.target.to_json())
+        first == other
+        and same_json(first.metadata, other.metadata)
+        and same_json(first.target.to_json(), other.target.to_json())
     )
 
 
-def same_json(one: object, other: object) -> bool:
+def same_json(first: object, other: object) -> bool:
     """Whether two values are equal as JSON, in which 1, 1.0 and true all differ."""
-    if one != other or type(one) is not type(other):
+    if first != other or type(first) is not type(other):
         return False
-    return not one or json.dumps(one, sort_keys=True) == json.dumps(other, sort_keys=True)
+    return not first or json.dumps(first, sort_keys=True) == json.dumps(other, sort_keys=True)
 
 
 class Job(Value, frozen=True, kw_only=True, gc=False):

@@ -23,18 +23,18 @@ def parameters_to_json(params: Mapping[str, Parameter]) -> dict[str, dict[str, s
     return {
         name: {
             field: value
-            for field in one.__struct_fields__
-            if (value := getattr(one, field)) is not None
+            for field in parameter.__struct_fields__
+            if (value := getattr(parameter, field)) is not None
         }
-        for name, one in params.items()
+        for name, parameter in params.items()
     }
 
 
 def parameters_from_json(data: Mapping[str, Mapping[str, Any]]) -> Mapping[str, Parameter]:
     """Decode declarations, without validation."""
     return {
-        name: Parameter(**{field: one.get(field) for field in Parameter.__struct_fields__})
-        for name, one in data.items()
+        name: Parameter(**{field: stored.get(field) for field in Parameter.__struct_fields__})
+        for name, stored in data.items()
     }
 
 
@@ -42,7 +42,9 @@ def with_defaults(
     params: Mapping[str, Parameter], given: Mapping[str, str] | None
 ) -> dict[str, str]:
     """Return the given or default value of each declared parameter that has one."""
-    values = {name: (given or {}).get(name, one.default) for name, one in params.items()}
+    values = {
+        name: (given or {}).get(name, parameter.default) for name, parameter in params.items()
+    }
     return {name: value for name, value in values.items() if value is not None}
 
 

@@ -151,7 +151,7 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
     overrun = run.expired and run_time_limit(spec, run) <= at
     seen = replace(run, seen_at=report.at, has_heartbeat=True, expired=overrun, awaits_retry=False)
     after = replace_run(after, run, seen)
-    stale = any(one.expired and (stale_at(spec, one) or 0) >= state.since for one in after.runs)
+    stale = any(run.expired and (stale_at(spec, run) or 0) >= state.since for run in after.runs)
     if run.expired and not stale and state.trouble in {Trouble.STALE, Trouble.SILENT}:
         return _mark_recovered(monitor, state, after, at)
     return _mark_alive(monitor, state, after, at)

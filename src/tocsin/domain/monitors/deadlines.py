@@ -44,7 +44,7 @@ def check_deadlines(
 
     Deadlines during ``outages`` of Tocsin get extra time, because reports may have been lost.
     """
-    outages = [one for one in outages if one.exceeds_threshold(monitor.spec)]
+    outages = [outage for outage in outages if outage.exceeds_threshold(monitor.spec)]
     update = MonitorUpdate(state=state)
     # Each step removes a deadline or moves it forward.
     while update.state.check_at is not None and update.state.check_at <= now:
@@ -208,7 +208,7 @@ def _mark_unknown(
 def miss_deadline(spec: MonitorSpec, due: Millis, outages: Sequence[Outage]) -> Millis:
     """Return until when a report for a due time may arrive, also if an outage has delayed it."""
     deadline = report_deadline(spec, due)
-    excusing = [one for one in outages if one.exceeds_threshold(spec)]
+    excusing = [outage for outage in outages if outage.exceeds_threshold(spec)]
     outage = _find_outage(excusing, earliest_report_time(spec, due), deadline)
     return deadline if outage is None else max(deadline, outage.end + _wait_after_outage(spec, due))
 
@@ -222,5 +222,5 @@ def _wait_after_outage(spec: MonitorSpec, due: Millis | None) -> Millis:
 
 def _find_outage(outages: Sequence[Outage], since: Millis, until: Millis) -> Outage | None:
     """Return the last outage that overlaps a time range, if any."""
-    overlapping = [one for one in outages if one.start <= until and one.end >= since]
-    return max(overlapping, key=lambda one: one.end, default=None)
+    overlapping = [outage for outage in outages if outage.start <= until and outage.end >= since]
+    return max(overlapping, key=lambda outage: outage.end, default=None)

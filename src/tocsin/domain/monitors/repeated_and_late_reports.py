@@ -39,7 +39,7 @@ def is_duplicate(spec: MonitorSpec, state: MonitorState, report: Report) -> bool
         return False
     if state.seen_at is None or report.at - state.seen_at > MAX_SKEW:
         return False
-    return any(report.client_time < state.client_times.get(one, 0) for one in RESULTS)
+    return any(report.client_time < state.client_times.get(result, 0) for result in RESULTS)
 
 
 def _belongs_to_ended_run(

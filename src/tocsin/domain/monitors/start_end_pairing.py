@@ -73,8 +73,8 @@ def add_run(state: MonitorState, report: Report) -> MonitorState:
         client_time=report.client_time,
         wait_until=report.at + min(report.delay, MINUTE) if report.delay else 0,
     )
-    expired = [one for one in state.runs if one.expired and one.id != run.id]
-    live = [one for one in state.runs if not one.expired]
+    expired = [open_run for open_run in state.runs if open_run.expired and open_run.id != run.id]
+    live = [open_run for open_run in state.runs if not open_run.expired]
     return replace(state, runs=(*expired[-MAX_PAST_RUNS:], *live[: MAX_LIVE_RUNS - 1], run))
 
 
@@ -123,9 +123,11 @@ def _has_usual_duration(spec: MonitorSpec, state: MonitorState, run: Run, result
 
 def record_run_ends(state: MonitorState, ends: Mapping[str, RunEnd]) -> MonitorState:
     """Record the outcomes of recent runs by run id, to recognize late and duplicate reports."""
-    ended = (*(one for one in state.ended if one not in ends), *ends)[-MAX_PAST_RUNS:]
+    ended = (*(run_id for run_id in state.ended if run_id not in ends), *ends)[-MAX_PAST_RUNS:]
     merged = {**state.ends, **ends}
-    return replace(state, ended=ended, ends={one: merged[one] for one in ended if one in merged})
+    return replace(
+        state, ended=ended, ends={run_id: merged[run_id] for run_id in ended if run_id in merged}
+    )
 
 
 def count_failure(

@@ -19,7 +19,7 @@ class PastSchedule(NamedTuple):
 
 def find_schedule_at(job: Job, past: Sequence[PastSchedule], time: Millis) -> Schedule:
     """Return the schedule that a job had at a time. ``past`` is in ascending order."""
-    return next((one.schedule for one in past if time <= one.until), job.spec.schedule)
+    return next((former.schedule for former in past if time <= former.until), job.spec.schedule)
 
 
 def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Millis:
@@ -30,7 +30,7 @@ def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Mi
     if not was_scheduled(job, past, end):
         return period_start(job.spec.schedule, end)
     schedules = [*past, PastSchedule(MAX_INSTANT, job.spec.schedule)]
-    began = [-1, *(one.until for one in past)]
+    began = [-1, *(former.until for former in past)]
     for since, (until, schedule) in reversed(list(zip(began, schedules, strict=True))):
         found = find_time_before(schedule, min(end, until + 1)) if since < end else None
         if found is not None and found > since:

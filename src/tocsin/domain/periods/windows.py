@@ -53,7 +53,11 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
     covered = _select_covered(reader, job, keys)
     # A later window may be from a wrong clock.
     return max(
-        (one.key.time for one in covered if one.is_marked or one.decided_by in one.runs),
+        (
+            candidate.key.time
+            for candidate in covered
+            if candidate.is_marked or candidate.decided_by in candidate.runs
+        ),
         default=floor,
     )
 
@@ -75,8 +79,13 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     A repeat or custom run takes the whole period, and any other run what is left of it. ``period``
     is as it would be without the run.
     """
-    end, contexts = run.logical_time, (one.context or NO_CONTEXT for one in (run, *period.runs))
-    start = next((one.period_start for one in contexts if one.period_start is not None), None)
+    end, contexts = (
+        run.logical_time,
+        (execution.context or NO_CONTEXT for execution in (run, *period.runs)),
+    )
+    start = next(
+        (context.period_start for context in contexts if context.period_start is not None), None
+    )
     if period.key.trigger_id:  # No schedule has its start, but the window that passed it has.
         windows = filter(None, map(find_window, reader.list_later_windows(job, end)))
         start = next((since for since, until in windows if since < end < until), None)
@@ -92,7 +101,10 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     # much of it as no other run has taken.
     start = window[0] if run.retry_of else max(window[0], start)
     earlier = load_periods_between(reader, job, start, end)
-    return max((one.key.time for one in earlier if _is_taken_from(call, one)), default=start)
+    return max(
+        (candidate.key.time for candidate in earlier if _is_taken_from(call, candidate)),
+        default=start,
+    )
 
 
 def _skip_covered(reader: PeriodReader, job: Job, start: Millis, end: Millis) -> Millis:

@@ -42,4 +42,6 @@ def max_calls_per_minute(schedule: Schedule) -> int:
     """Return the maximum number of times that a schedule can fire in one minute."""
     if schedule.interval is not None:
         return -(-MINUTE // schedule.interval)
-    return len({second for one in schedule.cron_fields() for second in one.second.values}) or 1
+    return (
+        len({second for fields in schedule.cron_fields() for second in fields.second.values}) or 1
+    )

@@ -29,7 +29,7 @@ def rehearse_calendar(
     alike: dict[Schedule, list[str]] = {}
     for name, schedule in others.items():
         alike.setdefault(schedule, []).append(name)
-    findings = [one for one in found.findings if one.by_change]
+    findings = [finding for finding in found.findings if finding.by_change]
     for before, names in alike.items():
         after = edit_schedule(before, open_days, now + 1).schedule
         findings += fire_change_findings(names, before, after, now, until)

@@ -52,8 +52,8 @@ def fire_change_findings(
         yield _build_finding(difference.kind, jobs, difference.fires, verbs, rest)
     if before.jitter != after.jitter:
         was, is_ = (
-            f"up to {describe_duration(one.jitter)} late" if one.jitter else "on time"
-            for one in (before, after)
+            f"up to {describe_duration(schedule.jitter)} late" if schedule.jitter else "on time"
+            for schedule in (before, after)
         )
         count = after.count(since, until)
         rest = f" {is_} instead of {was}: {FIRES}"

@@ -69,11 +69,13 @@ def compare_schedules(
     peak = max(schedule.count(start, end) for schedule in (before, after))
     if peak * DAY > MAX_DAILY_FIRES * (end - start + DAY) or _intervals_differ(before, after):
         return _compare_counts(before, after, since, until)
-    old, new = (set(one.between(start - _MARGIN, end + _MARGIN)) for one in (before, after))
+    old, new = (
+        set(schedule.between(start - _MARGIN, end + _MARGIN)) for schedule in (before, after)
+    )
     if old == new:
         return ()
     removed, added = (
-        list(to_local_times(sorted(one), calendar.timezone)) for one in (old - new, new - old)
+        list(to_local_times(sorted(times), calendar.timezone)) for times in (old - new, new - old)
     )
     match = _FirePairing(removed, added, _calendar_day)
     if match.cost > 12 * HOUR * len(removed):
@@ -81,7 +83,8 @@ def compare_schedules(
         match = from_noon if 2 * from_noon.cost < match.cost else match
     if match.removed and match.added:
         old_days, new_days = (
-            {day for day, _ in to_local_times(sorted(one), calendar.timezone)} for one in (old, new)
+            {day for day, _ in to_local_times(sorted(times), calendar.timezone)}
+            for times in (old, new)
         )
         match.pair_whole_days(old_days, new_days)
     in_window = sorted(fire for fire in old ^ new if since <= fire < until)
@@ -125,7 +128,7 @@ def _compare_counts(
     whole_days = calendar.since, calendar.until
     only_moved = (
         not lost
-        and all(_start_time(one) <= calendar.since for one in (before, after))
+        and all(_start_time(schedule) <= calendar.since for schedule in (before, after))
         and before.count(*whole_days) == after.count(*whole_days)
     )
     if gain and not only_moved:
@@ -248,7 +251,9 @@ class _FirePairing:
             )
             for (kind, before, after, later), by_day in counts.items()
         ]
-        return sorted(found, key=lambda one: (list(Kind).index(one.kind), one.days[0]))
+        return sorted(
+            found, key=lambda difference: (list(Kind).index(difference.kind), difference.days[0])
+        )
 
 
 def _group_by_day(day_of: Callable[[Fire], int], fires: Iterable[Fire]) -> dict[int, list[Fire]]:
@@ -271,9 +276,9 @@ def _pair_fires(removed: Sequence[Fire], added: Sequence[Fire]) -> Sequence[tupl
     return list(found.items())
 
 
-def _are_days_close(one: int, other: int) -> bool:
-    return abs(one - other) <= NEAR_DAYS
+def _are_days_close(day: int, other: int) -> bool:
+    return abs(day - other) <= NEAR_DAYS
 
 
-def _in_same_month(one: int, other: int) -> bool:
-    return day_to_date(one).replace(day=1) == day_to_date(other).replace(day=1)
+def _in_same_month(day: int, other: int) -> bool:
+    return day_to_date(day).replace(day=1) == day_to_date(other).replace(day=1)

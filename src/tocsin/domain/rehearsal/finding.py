@@ -95,12 +95,16 @@ _SUMMARIES = {
 
 def merge_findings(findings: Iterable[Finding]) -> Sequence[Finding]:
     """Merge duplicate findings and sort them; if a kind has too many, summarize the excess."""
-    alike = _merge_by_key(findings, lambda one: (one.kind, one.by_change, one.one))
-    alike.sort(key=lambda one: (-len(one.jobs), -one.fires, one.jobs[:1]))
+    alike = _merge_by_key(findings, lambda finding: (finding.kind, finding.by_change, finding.one))
+    alike.sort(key=lambda finding: (-len(finding.jobs), -finding.fires, finding.jobs[:1]))
     found: list[Finding] = []
     for by_change in (True, False):
         for kind in Kind:
-            of_kind = [one for one in alike if one.kind is kind and one.by_change is by_change]
+            of_kind = [
+                finding
+                for finding in alike
+                if finding.kind is kind and finding.by_change is by_change
+            ]
             found += sorted(of_kind[:MAX_FINDINGS_PER_KIND], key=_finding_sort_key)
             one, many = _SUMMARIES[kind]
             rest = [
@@ -119,14 +123,14 @@ def _finding_sort_key(finding: Finding) -> tuple[float, Sequence[str]]:
 
 def _merge_by_key(findings: Iterable[Finding], key: Callable[[Finding], object]) -> list[Finding]:
     groups: dict[object, list[Finding]] = defaultdict(list)
-    for one in findings:
-        groups[key(one)].append(one)
+    for finding in findings:
+        groups[key(finding)].append(finding)
     return [
         replace(
             group[0],
-            jobs=list(dict.fromkeys(job for one in group for job in one.jobs)),
-            fires=sum(one.fires for one in group),
-            at=min((one.at for one in group if one.at is not None), default=None),
+            jobs=list(dict.fromkeys(job for finding in group for job in finding.jobs)),
+            fires=sum(finding.fires for finding in group),
+            at=min((finding.at for finding in group if finding.at is not None), default=None),
         )
         if len(group) > 1
         else group[0]

@@ -168,7 +168,7 @@ def _add_crons(
                 of_day[60 * hour + minute] += calls_a_minute
     day_minutes = _spread_over_minutes(_pack_minutes(of_day), minutes)
 
-    first, last = (one // SECOND for one in (found.since - 2 * DAY, found.until + DAY))
+    first, last = (instant // SECOND for instant in (found.since - 2 * DAY, found.until + DAY))
     changes = list_clock_changes(timezone, first * SECOND, last * SECOND)
     offset = changes[0].before if changes else _utc_offset_seconds(timezone, found.since)
     day = (first + offset) // _DAY_SECONDS

@@ -53,12 +53,12 @@ class SimulatedOutage:
     @property
     def late(self) -> int:
         """The number of fires that run late."""
-        return sum(one.late for one in self.jobs)
+        return sum(job.late for job in self.jobs)
 
     @property
     def skipped(self) -> int:
         """The number of skipped fires."""
-        return sum(one.due - one.late for one in self.jobs)
+        return sum(job.due - job.late for job in self.jobs)
 
     def to_json(self) -> dict[str, Any]:
         """Encode the simulated outage as JSON for the API."""
@@ -70,13 +70,13 @@ class SimulatedOutage:
             "skipped": self.skipped,
             "jobs": [
                 {
-                    "name": one.job,
-                    "due": one.due,
-                    "late": one.late,
-                    "latest": format_duration(one.latest),
-                    "skipped": {reason.value: count for reason, count in one.skipped.items()},
+                    "name": job.job,
+                    "due": job.due,
+                    "late": job.late,
+                    "latest": format_duration(job.latest),
+                    "skipped": {reason.value: count for reason, count in job.skipped.items()},
                 }
-                for one in self.jobs
+                for job in self.jobs
             ],
         }
 
@@ -97,7 +97,7 @@ def simulate_outage(
             )
             if missed.due:
                 found.append(missed)
-    found.sort(key=lambda one: (one.late - one.due, -one.late, one.job))
+    found.sort(key=lambda effect: (effect.late - effect.due, -effect.late, effect.job))
     return SimulatedOutage(since=since, until=until, policy=policy, jobs=found)
 
 

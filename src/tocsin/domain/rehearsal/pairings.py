@@ -76,7 +76,7 @@ def _clock_changes(
         for run in own.between(at, min(end, at + 32 * DAY))[:EXAMINED_RUNS]:
             # Without the change, the run would lie this much later among the parent's.
             unshifted = run + shifts[at]
-            period, former = (newest_at_or_before(theirs, one) for one in (run, unshifted))
+            period, former = (newest_at_or_before(theirs, instant) for instant in (run, unshifted))
             if period is not None and former is not None and period != former:
                 yield _ChangedPairing(run, run - period, unshifted - former)
                 break

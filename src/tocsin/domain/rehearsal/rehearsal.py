@@ -61,7 +61,7 @@ class Rehearsal:
                 "unchanged": self.unchanged,
             },
             "fires": {"before": self.fires_before, "after": self.fires_after},
-            "findings": [_finding_json(one, jobs) for one in self.findings],
+            "findings": [_finding_json(finding, jobs) for finding in self.findings],
         }
 
 
@@ -165,9 +165,11 @@ def _overdue_findings(changes: Sequence[ProposedChange], now: Millis) -> Iterato
 def _parent_findings(
     changes: Sequence[ProposedChange], other_jobs: Sequence[Job], since: Millis, until: Millis
 ) -> Iterator[Finding]:
-    proposed = [one.after for one in changes if one.after is not None]
+    proposed = [change.after for change in changes if change.after is not None]
     by_name = {job.name: job for job in (*other_jobs, *proposed)}
-    edited = {one.after.name for one in changes if one.after and one.after != one.before}
+    edited = {
+        change.after.name for change in changes if change.after and change.after != change.before
+    }
     for job in proposed:
         for entry in job.spec.after:
             if entry.kind == "job" and (parent := by_name.get(entry.name)):
@@ -188,7 +190,11 @@ def _jobs_by_affected_host(
     """Yield each host that a changed job calls, with all its jobs before and after the change."""
     before, after, others = (
         _group_by_host(jobs)
-        for jobs in ([one.before for one in changes], [one.after for one in changes], other_jobs)
+        for jobs in (
+            [change.before for change in changes],
+            [change.after for change in changes],
+            other_jobs,
+        )
     )
     for host, jobs in sorted(after.items()):
         rest = others.get(host, [])
@@ -214,17 +220,20 @@ def _burst_findings(
 ) -> Sequence[Finding]:
     """Report a host's busiest minute if it has ``threshold`` calls or more."""
     schedules = Counter(job.spec.schedule for job in after)
-    if sum(max_calls_per_minute(one) * times for one, times in schedules.items()) < threshold:
+    if (
+        sum(max_calls_per_minute(schedule) * times for schedule, times in schedules.items())
+        < threshold
+    ):
         return ()
     top = find_peak_minute(schedules, since, until)
     if top is None or top.calls < threshold:
         return ()
     old = Counter(job.spec.schedule for job in before)
     was = top if old == schedules else (find_peak_minute(old, since, until))
-    calls = {one: _calls_in_minute(one, top.at) for one in schedules}
+    calls = {schedule: _calls_in_minute(schedule, top.at) for schedule in schedules}
     there = [job for job in after if calls[job.spec.schedule]]
     there.sort(key=lambda job: (-calls[job.spec.schedule], job.name))
-    busiest = Counter({one: times * calls[one] for one, times in schedules.items()})
+    busiest = Counter({schedule: times * calls[schedule] for schedule, times in schedules.items()})
     zone = busiest.most_common(1)[0][0].timezone
     when = f"{LocalDays.covering(since, until, zone).format_moment(top.at)} ({zone})"
     more = "" if was is None or was == top else f", previous peak {was.calls:,}"

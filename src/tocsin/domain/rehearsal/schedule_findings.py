@@ -79,7 +79,7 @@ def clock_change_findings(
         found := list_clock_changes(schedule.timezone, since, until)
     ):
         return
-    fields = max(schedule.cron_fields(), key=lambda one: len(one.hour.values))
+    fields = max(schedule.cron_fields(), key=lambda fields: len(fields.hour.values))
     if len(fields.hour.values) == 24:
         return
     calendar = LocalDays.covering(since, until, schedule.timezone)

@@ -118,28 +118,28 @@ def group_results(
     ``known`` looks up jobs that are already in memory, which saves a database query later.
     """
     groups: dict[tuple[str, Day, int, State, Punctuality, bool], ResultGroup] = {}
-    for one in executions:
-        state, attempts = one.state, one.attempts
+    for execution in executions:
+        state, attempts = execution.state, execution.attempts
         if state is _SUCCEEDED or state is _FAILED:
             amount = int(attempts[-1].duration_ms + 0.5) if attempts else 0
-        elif amount := count_missed(one):
+        elif amount := count_missed(execution):
             state = _SKIPPED
         else:
             continue
-        if one.trigger is not _SCHEDULE:
+        if execution.trigger is not _SCHEDULE:
             punctuality = _UNSCHEDULED
-        elif state is _SKIPPED or (first := one.first_started_attempt) is None:
+        elif state is _SKIPPED or (first := execution.first_started_attempt) is None:
             punctuality = _LATE
-        elif first.started_at - one.due <= ON_TIME:
+        elif first.started_at - execution.due <= ON_TIME:
             punctuality = _ON_TIME
         else:
             punctuality = _LATE
-        subject, namespace = one.job_id, one.namespace
+        subject, namespace = execution.job_id, execution.namespace
         job = None if known is None else known(subject)
         if job is not None and job.spec.schedule.is_once:
             subject = group_key(namespace, job.spec.tags)
-        second = (one.finished_at or 0) // SECOND
-        key = (namespace, one.fire_time // DAY, second, state, punctuality, job is not None)
+        second = (execution.finished_at or 0) // SECOND
+        key = (namespace, execution.fire_time // DAY, second, state, punctuality, job is not None)
         group = groups.get(key)
         if group is None:
             group = groups[key] = ResultGroup(*key, [], [])
@@ -183,12 +183,14 @@ def count_uptime(
     ``health`` is its health at ``start``. Time counts as neither while the monitor is new, paused
     or unknown, and during outages of Tocsin.
     """
-    for until, following in (*((one.at, one.health) for one in changes), (end, health)):
+    for until, following in (*((change.at, change.health) for change in changes), (end, health)):
         stop = min(until, end)
         while start < stop:
             day = start // DAY
             edge = min(stop, (day + 1) * DAY)
-            blind = sum(max(0, min(edge, one.end) - max(start, one.start)) for one in outages)
+            blind = sum(
+                max(0, min(edge, outage.end) - max(start, outage.start)) for outage in outages
+            )
             if (length := edge - start - blind) > 0:
                 if health is Health.DOWN:
                     yield day, Counts(down=length)

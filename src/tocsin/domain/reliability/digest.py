@@ -76,7 +76,7 @@ def _digest_lines(report: ReliabilityReport) -> Iterator[str]:
     if report.slower:
         yield "Getting slower:"
     for row in report.slower[:LISTED]:
-        old, new = (one.counts.mean_duration or 0 for one in (row.previous, row.current))
+        old, new = (stats.counts.mean_duration or 0 for stats in (row.previous, row.current))
         yield f"• {_short_name(row)}: {_format_time(new)} (was {_format_time(old)})"
 
 

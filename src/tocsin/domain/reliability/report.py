@@ -89,12 +89,12 @@ class ReportStats(Struct):
     @property
     def time_to_acknowledge(self) -> float | None:
         """The mean time until an incident was acknowledged, in milliseconds."""
-        return _mean(one.acknowledged_after for one in self.incidents)
+        return _mean(incident.acknowledged_after for incident in self.incidents)
 
     @property
     def time_to_recover(self) -> float | None:
         """The mean time until an incident recovered, in milliseconds."""
-        return _mean(one.recovered_after for one in self.incidents)
+        return _mean(incident.recovered_after for incident in self.incidents)
 
     @property
     def lowest_rate(self) -> float:

@@ -75,12 +75,14 @@ class CountTable(Struct, array_like=True):
             missing = set(keys).difference(self.keys)
             if len(missing) == len(keys) - len(self.keys):
                 zeros = sorted((bisect_left(self.keys, key), 0) for key in missing)
-                columns = [one and _with_inserted(one, zeros) for one in self.columns]
+                columns = [column and _with_inserted(column, zeros) for column in self.columns]
                 return CountTable(keys, columns)
         positions = map(dict(zip(self.keys, count())).get, keys, repeat(-1))
         # The extra position makes the result a tuple even for one key.
         pick = itemgetter(*positions, -1)
-        return CountTable(keys, [one and list(pick([*one, 0])[:-1]) for one in self.columns])
+        return CountTable(
+            keys, [column and list(pick([*column, 0])[:-1]) for column in self.columns]
+        )
 
 
 def _with_inserted(values: list[_T], new: Iterable[tuple[int, _T]]) -> list[_T]:

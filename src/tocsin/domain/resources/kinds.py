@@ -32,7 +32,7 @@ _RECORDS = (
 )
 """The documents that Tocsin keeps for itself, or for the whole installation."""
 
-CONFIGURATION_KINDS: Final = tuple(one for one in DocumentKind if one not in _RECORDS)
+CONFIGURATION_KINDS: Final = tuple(kind for kind in DocumentKind if kind not in _RECORDS)
 """The documents that users define."""
 
 SECRET: Final = "secret"  # noqa: S105  # a kind

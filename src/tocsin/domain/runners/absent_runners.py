@@ -26,9 +26,9 @@ _NAMED_RUNNERS = 3
 def unconfirmed_claims(run: DeferredRun, now: Millis) -> dict[str, str]:
     """Return, by runner name, the claims of commands that may have ended unnoticed."""
     return {
-        name: one.claim
-        for name, one in progress_by_runner(run).items()
-        if one.claim and one.running and now - one.heartbeat_at >= UNCONFIRMED_AFTER
+        name: progress.claim
+        for name, progress in progress_by_runner(run).items()
+        if progress.claim and progress.running and now - progress.heartbeat_at >= UNCONFIRMED_AFTER
     }
 
 
@@ -63,7 +63,7 @@ def misses_runner(run: DeferredRun, now: Millis) -> bool:
 
 def review_runners(run: DeferredRun, registered: Sequence[Runner], now: Millis) -> DeferredRun:
     """Drop a run's removed and drained runners, and record which ones it waits for, and why."""
-    known = {one.name: one for one in registered}
+    known = {runner.name: runner for runner in registered}
     for name, progress in progress_by_runner(run).items():
         if name not in known or (known[name].drained and progress.waiting):
             run = drop_runner(run, name, now)
@@ -71,14 +71,14 @@ def review_runners(run: DeferredRun, registered: Sequence[Runner], now: Millis) 
     if target is None or not command_runs.awaits_runner(run):
         return run
     if run.attempt.phase is Phase.WAITING:
-        absent = [one for one in registered if one.has_labels(target.runner)]
+        absent = [runner for runner in registered if runner.has_labels(target.runner)]
     else:
-        waiting = {name for name, one in runners.items() if one.waiting}
+        waiting = {name for name, progress in runners.items() if progress.waiting}
         queued = {name for name in waiting if runners[name].queued}
-        absent = [one for one in registered if one.name in (waiting - queued or waiting)]
+        absent = [runner for runner in registered if runner.name in (waiting - queued or waiting)]
     waits_for = target.deferral.waits_for
     if absent:
-        named = [f"{one.name} ({_obstacle(one, run, target, now)})" for one in absent]
+        named = [f"{runner.name} ({_obstacle(runner, run, target, now)})" for runner in absent]
         if (more := len(named) - _NAMED_RUNNERS) > 0:
             named[_NAMED_RUNNERS:] = [f"{more} more"]
         waits_for = f"the runner {(' and ' if target.all_runners else ' or ').join(named)}"

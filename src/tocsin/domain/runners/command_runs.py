@@ -105,7 +105,7 @@ def awaits_runner(run: DeferredRun) -> bool:
     if run.attempt.phase is not Phase.RUNNING:
         return run.attempt.phase is Phase.WAITING
     several = run.attempt.worker == ALL_RUNNERS
-    return several and any(one.waiting for one in progress_by_runner(run).values())
+    return several and any(progress.waiting for progress in progress_by_runner(run).values())
 
 
 def should_stop(run: DeferredRun, name: str) -> bool:
@@ -157,7 +157,7 @@ def assign_to_runner(
         return run
     runners = progress_by_runner(run)
     if run.attempt.phase is Phase.WAITING:
-        names = [one.name for one in registered if one.matches(target.runner)]
+        names = [runner.name for runner in registered if runner.matches(target.runner)]
         runners = {
             other: runners.get(other) or RunnerProgress(heartbeat_at=now)
             for other in names
@@ -174,7 +174,7 @@ def assign_to_runner(
         )
         run = deferred.assign_worker(run, ALL_RUNNERS if target.all_runners else name, now)
     # The job may have been edited while the attempt waited.
-    secrets = dict.fromkeys((*run.attempt.secrets, *(one for _, one in target.secret_refs())))
+    secrets = dict.fromkeys((*run.attempt.secrets, *(secret for _, secret in target.secret_refs())))
     run = update_attempt(run, secrets=tuple(secrets))
     runners[name] = replace(progress, exit_codes=target.exit_codes)
     return with_progress(run, runners, now)
@@ -203,7 +203,7 @@ def silent_runners(run: DeferredRun, now: Millis) -> list[str]:
         return []
     due = now - (run.attempt.deferral.heartbeat_timeout or 0)
     runners = progress_by_runner(run).items()
-    return [name for name, one in runners if one.running and one.heartbeat_at <= due]
+    return [name for name, progress in runners if progress.running and progress.heartbeat_at <= due]
 
 
 def heartbeat(run: DeferredRun, name: str, now: Millis) -> DeferredRun:
@@ -296,7 +296,11 @@ def expire_unclaimed(run: DeferredRun, now: Millis) -> DeferredRun:
         result = replace(
             result, error_kind=ErrorKind.CANCELLED, error="cancelled before it started"
         )
-    late = {name: replace(one, result=result) for name, one in runners.items() if one.waiting}
+    late = {
+        name: replace(progress, result=result)
+        for name, progress in runners.items()
+        if progress.waiting
+    }
     return with_progress(run, runners | late, now) if late else run
 
 
@@ -305,23 +309,38 @@ def with_progress(
 ) -> DeferredRun:
     """Store each runner's progress in the attempt; the oldest heartbeat counts for timeouts."""
     attempt = run.attempt
-    beats = (one.heartbeat_at or attempt.started_at for one in runners.values() if not one.result)
+    beats = (
+        runner.heartbeat_at or attempt.started_at
+        for runner in runners.values()
+        if not runner.result
+    )
     oldest = min(beats, default=now)
     silent = attempt.silent and now - oldest >= (attempt.deferral.heartbeat_timeout or 0)
     run = update_attempt(run, state=to_builtins(runners), heartbeat_at=oldest, silent=silent)
     several = attempt.worker == ALL_RUNNERS
     if several:
-        shares = {name: _host_json(one) | _progress_to_json(one) for name, one in runners.items()}
+        shares = {
+            name: _host_json(progress) | _progress_to_json(progress)
+            for name, progress in runners.items()
+        }
         run = update_attempt(run, details={"runners": shares})
     else:
         run = update_attempt(run, details=_host_json(next(iter(runners.values()))))
-    if any(one.result is None for one in runners.values()):
+    if any(runner.result is None for runner in runners.values()):
         return run
-    results = {name: one.result for name, one in runners.items() if one.result and not one.skipped}
+    results = {
+        name: progress.result
+        for name, progress in runners.items()
+        if progress.result and not progress.skipped
+    }
     if not results:
-        return deferred.skip(run, next(one.skipped for one in runners.values() if one.skipped), now)
+        return deferred.skip(
+            run, next(runner.skipped for runner in runners.values() if runner.skipped), now
+        )
     result = _combine_results(results) if several else next(iter(results.values()))
-    if result.error_kind is ErrorKind.CANCELLED and any(one.replaced for one in runners.values()):
+    if result.error_kind is ErrorKind.CANCELLED and any(
+        runner.replaced for runner in runners.values()
+    ):
         run = deferred.cancel(run, Reason.REPLACED, now)
     return deferred.finish(run, result, now)
 
@@ -344,15 +363,17 @@ def _progress_to_json(progress: RunnerProgress) -> dict[str, Any]:
 
 
 def _combine_results(results: Mapping[str, WorkerResult]) -> WorkerResult:
-    failed = {name: one for name, one in results.items() if one.error_kind is not None}
+    failed = {name: result for name, result in results.items() if result.error_kind is not None}
     if not failed:
         return WorkerResult()
     # A retry repeats every failed share, so a share with an unknown outcome must prevent it.
     rank = {ErrorKind.RUNNER_LOST: 1, ErrorKind.CANCELLED: -1}
-    worst = max(failed.values(), key=lambda one: rank.get(one.error_kind or ErrorKind.EXIT, 0))
+    worst = max(
+        failed.values(), key=lambda result: rank.get(result.error_kind or ErrorKind.EXIT, 0)
+    )
     named = "; ".join(f"{k}: {v.error}" for k, v in list(failed.items())[:_NAMED_FAILURES])
     error = f"failed on {len(failed)} of {len(results)} runners ({named})"
-    started = any(one.started for one in results.values())
+    started = any(result.started for result in results.values())
     return WorkerResult(
         error_kind=worst.error_kind, error=error, retry=worst.retry, started=started
     )

@@ -36,12 +36,14 @@ def admit_instance(runner: Runner, host: RunnerHost, now: Millis) -> Instances:
     known, instance = runner.instances, instance_id(host)
     if known.key_hash != runner.key_hash:
         return Instances(key_hash=runner.key_hash, holder=instance)
-    others = tuple(one for one in known.rivals if one.instance != instance and _is_kept(one, now))
+    others = tuple(
+        other for other in known.rivals if other.instance != instance and _is_kept(other, now)
+    )
     upgraded = known.holder == _BY_HOST_NAME + host.hostname
     if known.holder == instance or upgraded or _is_successor(host, runner.host):
         return replace(known, holder=instance, rivals=others)
     new = Rival(instance=instance, hostname=host.hostname, first_seen_at=now, last_seen_at=now)
-    rival = next((one for one in known.rivals if one.instance == instance), new)
+    rival = next((other for other in known.rivals if other.instance == instance), new)
     holder_seen_at = runner.last_seen_at or 0
     if holder_seen_at >= rival.first_seen_at + CLONE_AFTER and _is_present(rival, now):
         rival = replace(rival, is_clone=True)
@@ -53,14 +55,16 @@ def admit_instance(runner: Runner, host: RunnerHost, now: Millis) -> Instances:
         return replace(known, holder=instance, rivals=others)
     if now - rival.last_seen_at >= _RIVAL_SEEN_INTERVAL:
         rival = replace(rival, last_seen_at=now)
-    rivals = sorted((*others, rival), key=lambda one: (one.last_seen_at, one.instance))
+    rivals = sorted((*others, rival), key=lambda other: (other.last_seen_at, other.instance))
     return replace(known, rivals=tuple(rivals[-_MAX_RIVALS:]))
 
 
 def clone_hosts(runner: Runner, now: Millis) -> list[str]:
     """Return the host names of the clones that are trying to use a runner's key."""
     rivals = runner.instances.rivals if runner.instances.key_hash == runner.key_hash else ()
-    return sorted({one.hostname for one in rivals if one.is_clone and _is_present(one, now)})
+    return sorted(
+        {rival.hostname for rival in rivals if rival.is_clone and _is_present(rival, now)}
+    )
 
 
 def _is_successor(host: RunnerHost, holder: RunnerHost) -> bool:

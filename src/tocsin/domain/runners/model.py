@@ -106,7 +106,7 @@ class Runner(Value, frozen=True, kw_only=True):
 
     def has_labels(self, labels: Sequence[str]) -> bool:
         """Whether the runner has all of the labels."""
-        return all(one == self.name or one in self.labels for one in labels)
+        return all(label == self.name or label in self.labels for label in labels)
 
     def allows(self, target: CommandTarget) -> bool:
         """Whether the runner's configuration permits the command. The runner checks this again."""

@@ -111,7 +111,7 @@ def _skip_reason(
     if _is_superseded(run, now):
         return Reason.MISFIRE
     overlap, ahead = overlap_per_runner(run), _runs_ahead(run, runner, others, now)
-    backfilling = any(one.execution.trigger is TriggerKind.BACKFILL for one in others)
+    backfilling = any(other.execution.trigger is TriggerKind.BACKFILL for other in others)
     if overlap is Overlap.SKIP and ahead and not backfilling:
         return Reason.OVERLAP
     if run.job is None or not is_for_scheduled_time(run.execution, run.job.spec):

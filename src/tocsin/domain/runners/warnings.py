@@ -27,27 +27,33 @@ def describe_retirement(job: Job) -> str:
 
 def runner_warning(target: CommandTarget, registered: Sequence[Runner]) -> str | None:
     """Say which label or command the runners lack, if they cannot run a target."""
-    matching = [one for one in registered if one.has_labels(target.runner)]
+    matching = [runner for runner in registered if runner.has_labels(target.runner)]
     if not matching:
-        known = {label for one in registered for label in (one.name, *one.labels)}
-        unknown = next((one for one in target.runner if one not in known), None)
+        known = {label for runner in registered for label in (runner.name, *runner.labels)}
+        unknown = next((label for label in target.runner if label not in known), None)
         if unknown is None:
             return f"no runner has all of the labels {', '.join(target.runner)}"
         hint = _suggest(unknown, known) or "; see 'tocsin runners list'"
         return f"no runner has the name or label {unknown}{hint}"
     # The commands of a runner that has never connected are unknown.
-    lacking = [one for one in matching if one.last_seen_at is not None and not one.allows(target)]
+    lacking = [
+        runner
+        for runner in matching
+        if runner.last_seen_at is not None and not runner.allows(target)
+    ]
     if not lacking or (len(lacking) < len(matching) and not target.all_runners):
         return None
-    names = ", ".join(one.name for one in lacking[:_NAMED_RUNNERS])
+    names = ", ".join(runner.name for runner in lacking[:_NAMED_RUNNERS])
     if (more := len(lacking) - _NAMED_RUNNERS) > 0:
         names += f" and {more} more"
     if target.shell is not None:
         return f"shell text needs 'tocsin runner --allow-any-command' on {names}"
-    commands = {command for one in lacking for command in one.host.commands}
+    commands = {command for runner in lacking for command in runner.host.commands}
     hint = _suggest(target.command, commands)
     return f"the runner's file on {names} has no command {target.command}{hint}"
 
 
 def _suggest(word: str, known: set[str]) -> str:
-    return "".join(f"; did you mean {one}?" for one in get_close_matches(word, sorted(known), n=1))
+    return "".join(
+        f"; did you mean {match}?" for match in get_close_matches(word, sorted(known), n=1)
+    )

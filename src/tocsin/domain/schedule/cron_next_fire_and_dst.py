@@ -111,9 +111,9 @@ class CronTimes:
                 midnight = day * _DAY
                 times = of_day
                 if midnight < first or midnight + _DAY > end:
-                    times = [one for one in of_day if first <= midnight + one < end]
+                    times = [second for second in of_day if first <= midnight + second < end]
                 start = midnight - offset
-                found += [(start + one) * 1_000 for one in times]
+                found += [(start + second) * 1_000 for second in times]
         return found
 
     def bitmap(self, since: Millis, until: Millis) -> int:

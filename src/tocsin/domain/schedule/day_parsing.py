@@ -54,7 +54,9 @@ def read_day_filter(reader: _Reader, kind: ScheduleKind | None) -> DayFilter | N
         if days.when_closed is not WhenClosed.SKIP or days.repeat is not None:
             message = "chooses one business day a month, so it excludes when_closed and repeat"
             reader.reject("business_day", message, "conflict")
-        elif kind is not None and not all(one.day_rule.every_day for one in kind.cron_fields()):
+        elif kind is not None and not all(
+            fields.day_rule.every_day for fields in kind.cron_fields()
+        ):
             message = (
                 f"chooses the day, so {kind.name} may restrict only times and months, "
                 "as the cron expression 0 18 * * * does"

@@ -111,8 +111,8 @@ def _describe_interval(interval: Millis, clocks: ClockChanges) -> str:
 @lru_cache(maxsize=512)
 def format_full_date(day: int) -> str:
     """Format a day with its year, such as ``28 March 2027``."""
-    one = day_to_date(day)
-    return f"{one.day} {MONTH_NAMES[one.month - 1]} {one.year}"
+    date = day_to_date(day)
+    return f"{date.day} {MONTH_NAMES[date.month - 1]} {date.year}"
 
 
 def _format_moment(instant: Millis, timezone: str) -> str:

@@ -105,7 +105,7 @@ class _TimesWithGaps:
 
     def between(self, since: Millis, until: Millis) -> list[Millis]:
         parts = self._outside_gaps(since, until)
-        return [one for part in parts for one in self._times.between(*part)]
+        return [instant for part in parts for instant in self._times.between(*part)]
 
     def bitmap(self, since: Millis, until: Millis) -> int:
         return sum(

@@ -90,8 +90,8 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
             fields = self.kind.cron_fields()
         except ValueError:
             return False
-        for one in fields:  # noqa: SIM110  # called for each fire; `any` is slower
-            if len(one.second.values) * len(one.minute.values) >= 60:
+        for field in fields:  # noqa: SIM110  # called for each fire; `any` is slower
+            if len(field.second.values) * len(field.minute.values) >= 60:
                 return True
         return False
 
@@ -129,7 +129,7 @@ class Schedule(Value, frozen=True, kw_only=True, cache_hash=True, gc=False):
     def cron_fields(self) -> Sequence[CronFields]:
         """Return the parsed cron or calendar expressions; empty for other schedule kinds."""
         fields, days = self.kind.cron_fields(), self.days
-        return fields if days is None else [filtered_fields(one, days) for one in fields]
+        return fields if days is None else [filtered_fields(field, days) for field in fields]
 
     def fire_times(self) -> FireTimes:
         """Return the fire times without `starts_at` and `ends_at`."""

@@ -185,7 +185,7 @@ class CalendarTimes:
             for span, times in self._lines
             if instant < span.stop
         )
-        return min((one for one in candidates if one is not None), default=None)
+        return min((candidate for candidate in candidates if candidate is not None), default=None)
 
     def count(self, since: Millis, until: Millis) -> int:
         """Count the fire times in ``[since, until)``; the cost is linear in the number of days."""
@@ -195,7 +195,9 @@ class CalendarTimes:
 
     def between(self, since: Millis, until: Millis) -> list[Millis]:
         """List the fire times in ``[since, until)``."""
-        return sorted({one for _, times in self._lines for one in times.between(since, until)})
+        return sorted(
+            {instant for _, times in self._lines for instant in times.between(since, until)}
+        )
 
     def bitmaps(self, since: Millis, until: Millis) -> Iterator[tuple[Millis, int]]:
         """Yield the fire times in 24-hour chunks, as a start time and a bitmap of seconds."""

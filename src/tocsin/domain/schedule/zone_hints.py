@@ -56,7 +56,7 @@ def _zones_for_label(name_lower: str) -> list[str]:
     if zone := _WINDOWS.get(label.replace(" time", " standard time")):
         return [zone]
     cities = {city.strip().replace(" ", "_") for city in label.split(",")}
-    return sorted(one for one in zone_names() if one.rpartition("/")[2].lower() in cities)[:3]
+    return sorted(zone for zone in zone_names() if zone.rpartition("/")[2].lower() in cities)[:3]
 
 
 def _offset_hint(match: re.Match[str]) -> str:

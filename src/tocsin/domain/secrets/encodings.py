@@ -13,7 +13,7 @@ from urllib.parse import quote, quote_plus
 _MIN_BASE64_FRAGMENT = 8
 """Minimum length of a masked base64 fragment; shorter ones match by chance."""
 
-_HTML_ESCAPES = {ord(one): f"\\u{ord(one):04x}" for one in "<>&'"}
+_HTML_ESCAPES = {ord(character): f"\\u{ord(character):04x}" for character in "<>&'"}
 _C1_CONTROLS = dict.fromkeys(range(0x80, 0xA0), "\ufffd")
 """Replaces C1 control characters, as ``decode_excerpt`` does in response bodies."""
 _ANSI_C_ESCAPES = {byte: f"\\{byte:o}" for byte in range(128, 256)} | str.maketrans(

@@ -104,7 +104,9 @@ class Mask:
             return
         decoded, starts = _decode_url(folded), list[int]()
         for secret in secrets:
-            whole, tails = (list(_find_all(one, decoded)) for one in (secret.in_urls, secret.tails))
+            whole, tails = (
+                list(_find_all(forms, decoded)) for forms in (secret.in_urls, secret.tails)
+            )
             if (whole or tails) and not starts:
                 starts = _list_starts(folded)
             yield from ((starts[first], starts[last]) for first, last in whole)
@@ -177,7 +179,9 @@ def _fold(text: str) -> str:
     """Return a text of the same length in lower case."""
     if text.isascii():
         return text.lower()
-    return text.translate({ord(one): one.upper().casefold()[0] for one in set(text)})
+    return text.translate(
+        {ord(character): character.upper().casefold()[0] for character in set(text)}
+    )
 
 
 def _decode_url(folded: str) -> str:
@@ -191,8 +195,8 @@ def _list_decoded_forms(value: str) -> Iterator[str]:
     """Yield what ``_decode_url`` makes of a value, whose end may form a code with what follows."""
     spelled = _fold(value.encode().decode("latin-1"))
     closed = _OPEN_CODE.sub("", spelled)
-    for one in {spelled, closed if len(closed) >= _MIN_PART else spelled}:
-        yield from (one.replace("+", " "), _decode_url(one))
+    for form in {spelled, closed if len(closed) >= _MIN_PART else spelled}:
+        yield from (form.replace("+", " "), _decode_url(form))
 
 
 def _list_starts(folded: str) -> list[int]:

@@ -61,4 +61,4 @@ def _mark_broken(
     """Mark a monitor down, in one incident with the others of its source."""
     detail, cause = state.error or state.obstacle, source_tag(source_of(monitor.name))
     update = mark_down(monitor, state, state, trouble, at=now, since=since, detail=detail)
-    return replace(update, signals=tuple(replace(each, cause=cause) for each in update.signals))
+    return replace(update, signals=tuple(replace(signal, cause=cause) for signal in update.signals))

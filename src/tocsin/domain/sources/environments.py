@@ -13,25 +13,27 @@ MAX_OVERLAP = 20
 
 def record_environment(source: Source, id_: str, key: str, now: Millis, *, refused: bool) -> Source:
     """Record that an environment's scheduler has been in contact."""
-    known = {(each.id, each.key): each for each in source.environments}
+    known = {(sender.id, sender.key): sender for sender in source.environments}
     before = known.pop((id_, key), None)
     since = before.since if before and source.is_recent(before.seen_at, now) else now
     # Refused requests must not displace the owner's record.
-    alike = [each for each in known.values() if each.is_refused is refused]
-    others = [each for each in known.values() if each.is_refused is not refused]
+    alike = [sender for sender in known.values() if sender.is_refused is refused]
+    others = [sender for sender in known.values() if sender.is_refused is not refused]
     seen = Environment(id=id_, key=key, since=since, seen_at=now, is_refused=refused)
     return replace(source, environments=(*others, *alike[1 - MAX_ENVIRONMENTS :], seen))
 
 
 def is_refused(source: Source, environment: str) -> bool:
     """Whether an environment's inventory was refused, so that its runs do not count either."""
-    return {each.is_refused for each in source.environments if each.id == environment} == {True}
+    return {sender.is_refused for sender in source.environments if sender.id == environment} == {
+        True
+    }
 
 
 def describe_conflict(source: Source, now: Millis) -> str | None:
     """Say how several environments use the source's name, if they do."""
-    live = [each for each in source.environments if source.is_recent(each.seen_at, now)]
-    if refused := sorted({each.key for each in live if each.is_refused}):
+    live = [sender for sender in source.environments if source.is_recent(sender.seen_at, now)]
+    if refused := sorted({sender.key for sender in live if sender.is_refused}):
         return (
             f"A scheduler with the key {', '.join(refused)} also uses this name. It is not "
             f"monitored, because the source belongs to the key {source.owner}"

@@ -87,7 +87,11 @@ class ExecutionCounters:
 
     def to_json(self) -> dict[str, int | list[int]]:
         """Encode the counters as JSON for storage, without ``excused``: older nodes reject it."""
-        return {one.name: getattr(self, one.name) for one in fields(self) if one.name != "excused"}
+        return {
+            field.name: getattr(self, field.name)
+            for field in fields(self)
+            if field.name != "excused"
+        }
 
     @classmethod
     def from_json(cls, data: Mapping[str, int | list[int]]) -> "ExecutionCounters":

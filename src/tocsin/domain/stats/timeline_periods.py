@@ -71,11 +71,11 @@ def job_pause_periods(
 def monitor_pause_periods(transitions: Sequence[Transition]) -> Iterator[TimelinePeriod]:
     """Yield a monitor's pause periods from its health changes, given newest first."""
     until = None
-    for one in transitions:
-        if one.health is Health.PAUSED:
-            by = (one.detail or "").removeprefix(PAUSED_BY) or None
-            yield TimelinePeriod(kind=BandKind.PAUSE, since=one.at, until=until, by=by)
-        until = one.at
+    for transition in transitions:
+        if transition.health is Health.PAUSED:
+            by = (transition.detail or "").removeprefix(PAUSED_BY) or None
+            yield TimelinePeriod(kind=BandKind.PAUSE, since=transition.at, until=until, by=by)
+        until = transition.at
 
 
 def _pause_period(start: AuditEntry, job: Job, until: Millis | None) -> TimelinePeriod:

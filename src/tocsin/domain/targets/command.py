@@ -119,7 +119,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
     def describe(self, attempt: Attempt, output: str = "") -> AttemptDescription:
         """Describe the attempt; with ``all_runners``, by the hosts on which it did not succeed."""
         shares = _results_by_runner(attempt)
-        shown = {name: one for name, one in shares.items() if one.get("status") not in _FINE}
+        shown = {name: share for name, share in shares.items() if share.get("status") not in _FINE}
         all_output = ""
         if output and "runners" in (attempt.details or {}):
             all_output = select_shared_lines(output)
@@ -134,7 +134,9 @@ class CommandTarget(Target, frozen=True, kw_only=True):
             # Unrelated programs share a status such as 1; their last line tells them apart.
             last_line = plain_text(output[-4_000:]).rstrip().rpartition("\n")[2]
             key = f"{result or key} {fingerprint(last_line or described.cause or '')}"
-        warning = next((str(one["warning"]) for one in shares.values() if "warning" in one), None)
+        warning = next(
+            (str(share["warning"]) for share in shares.values() if "warning" in share), None
+        )
         host = _format_hosts(shown)
         return replace(
             described,
@@ -165,7 +167,9 @@ class CommandTarget(Target, frozen=True, kw_only=True):
         redacted["command"] = mask_credentials(data["command"])
         if arguments := data.get("args"):
             pairs = zip(["", *arguments], arguments, strict=False)
-            redacted["args"] = [_mask_argument(f"{before} ", one) for before, one in pairs]
+            redacted["args"] = [
+                _mask_argument(f"{before} ", argument) for before, argument in pairs
+            ]
         if "env" in data:
             redacted["env"] = {
                 name: _mask_argument(f"{name}=", mask_sensitive(value, name))
@@ -226,7 +230,7 @@ class CommandTarget(Target, frozen=True, kw_only=True):
 def _results_by_runner(attempt: Attempt) -> dict[str, Mapping[str, Any]]:
     details = attempt.details or {}
     if isinstance(runners := details.get("runners"), dict):
-        return {name: one for name, one in runners.items() if isinstance(one, dict)}
+        return {name: result for name, result in runners.items() if isinstance(result, dict)}
     worker = details.get("worker")
     return {worker: details} if isinstance(worker, str) else {}
 
@@ -240,8 +244,8 @@ def _format_exit(result: Mapping[str, Any]) -> str | None:
 def _format_hosts(results: Mapping[str, Mapping[str, Any]]) -> str | None:
     """List runners, each with its machine's name if that is another."""
     names = [
-        name if one.get("host") in (None, name) else f"{name} ({one['host']})"
-        for name, one in results.items()
+        name if result.get("host") in (None, name) else f"{name} ({result['host']})"
+        for name, result in results.items()
     ]
     more = len(names) - _NAMED_HOSTS
     return ", ".join(names[:_NAMED_HOSTS]) + f" and {more} more" * (more > 0) or None

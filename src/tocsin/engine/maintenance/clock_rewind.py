@@ -164,7 +164,7 @@ class ClockRewind:
         if (
             lock_owner
             and lock_owner != own
-            and lock_owner in {one.incarnation for one in await store.nodes()}
+            and lock_owner in {node.incarnation for node in await store.nodes()}
         ):
             return 0
         if lock_owner != own and not await store.set_metadata(LOCK_KEY, own, if_value=lock_owner):

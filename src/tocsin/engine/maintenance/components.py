@@ -81,7 +81,7 @@ class ComponentWatcher:
                     by_kind[problem.kind].append(problem)
             except Exception:
                 log.exception("component.check_failed")
-        return [one for problems in by_kind.values() for one in problems[:MAX_PUBLISHED]]
+        return [problem for problems in by_kind.values() for problem in problems[:MAX_PUBLISHED]]
 
     async def step(self, now: Millis) -> None:
         """Run one round of checks."""
@@ -92,7 +92,7 @@ class ComponentWatcher:
         seen: list[tuple[Problem, str | None]] = [
             (problem, node.name) for node in running for problem in published_problems(node)
         ]
-        known, complete = [one.problem for one in stored.problems], True
+        known, complete = [tracked.problem for tracked in stored.problems], True
         for check in self.stored_checks:
             try:
                 seen += [(problem, None) for problem in await check(known, now)]
@@ -112,13 +112,13 @@ class ComponentWatcher:
         )
         changes = self._tracker.compare(found, now)
         self._unannounced = {
-            one.id: self._unannounced.get(one.id, now)
-            for one in changes.signals
-            if one.sign is SignalKind.DOWN and stored.incident_ends.get(one.id) != FOREVER
+            signal.id: self._unannounced.get(signal.id, now)
+            for signal in changes.signals
+            if signal.sign is SignalKind.DOWN and stored.incident_ends.get(signal.id) != FOREVER
         }
         if changes:
             await self._store.change_problems(changes, now=now)
-            for problem in (one.problem for one in changes.saved):
+            for problem in (tracked.problem for tracked in changes.saved):
                 log.warning(
                     "component.problem",
                     kind=problem.kind,

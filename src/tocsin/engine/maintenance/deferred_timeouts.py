@@ -26,7 +26,7 @@ class DeferredTimeouts:
         """Apply the timeouts of all deferred attempts that are due for a check."""
         while self._clock.ready:
             updates = await self._store.check_run_timeouts(now=now, limit=BATCH)
-            if changed := [execution for one in updates for execution in one.changed]:
+            if changed := [execution for update in updates for execution in update.changed]:
                 self._bus.publish(ExecutionsChanged(executions=changed, deferred=True))
             if len(updates) < BATCH:
                 return

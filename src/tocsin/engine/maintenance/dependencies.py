@@ -46,7 +46,7 @@ class DependencyChecker:
             self._bus.publish(JobsChanged(change=change.event, jobs=[change.job], due_at=due_at))
         if changes.executions:
             self._bus.publish(ExecutionsChanged(executions=changes.executions))
-        if ended := [one for one in changes.executions if not one.live]:
+        if ended := [execution for execution in changes.executions if not execution.live]:
             self._meter.count_ended_without_call(ended)
             log_outcomes(ended)
         if changes.more:

@@ -84,5 +84,7 @@ class Heartbeat:
         if ids:
             owned = await self._store.still_owned(incarnation, ids)
             self._dispatcher.abort_calls(
-                call for one, call in zip(ids, long_calls, strict=False) if one not in owned
+                call
+                for execution_id, call in zip(ids, long_calls, strict=False)
+                if execution_id not in owned
             )

@@ -254,7 +254,7 @@ class Outbox:
         incidents = sort_rarest_first([_incident_for_recipient(part) for part in parts])
         # The key changes with the content, or a receiver would drop a retry that says more.
         content = sorted(
-            (one.view.state.id, one.entry.sequence, one.receipt.revision) for one in parts
+            (part.view.state.id, part.entry.sequence, part.receipt.revision) for part in parts
         )
         fingerprint = blake2b(repr(content).encode(), digest_size=8).hexdigest()
         return Notification(
@@ -300,5 +300,5 @@ class Outbox:
 def _incident_for_recipient(part: MessagePart) -> Incident:
     """Build the incident to send, omitting the recipient from its list of unreachable channels."""
     state = part.view.state
-    others = tuple(one for one in state.unreached if one[0] != part.entry.channel)
+    others = tuple(pair for pair in state.unreached if pair[0] != part.entry.channel)
     return build_incident(replace(state, unreached=others), part.view.subjects)

@@ -43,7 +43,7 @@ class DigestScheduler:
         # Set first, so that a failure is retried after a minute rather than at each poll.
         self._idle = range(now, now + MINUTE)
         digests = await self._store.list_documents(None, DocumentKind.DIGEST)
-        if all([await self._queue_if_due(one, now) for one in digests if one.enabled]):
+        if all([await self._queue_if_due(digest, now) for digest in digests if digest.enabled]):
             self._idle = range(start, start + DAY)
 
     async def _queue_if_due(self, digest: Document, now: Millis) -> bool:

@@ -48,7 +48,7 @@ class SilentSources:
         self._stepped_at = now
         sources = await self._store.list_sources(None)
         self._delay = min(
-            [DEFAULT_INTERVAL, *(max(SECOND, each.interval // 3) for each in sources)]
+            [DEFAULT_INTERVAL, *(max(SECOND, source.interval // 3) for source in sources)]
         )
         for source in sources:
             is_silent = source.is_silent(now)

@@ -112,9 +112,9 @@ class ZoneRulesSync:
             self._settled = version
             return 0
         nodes = await self._store.nodes()
-        first = min((one.incarnation for one in nodes), default="")
+        first = min((node.incarnation for node in nodes), default="")
         if first != self._incarnation() or any(
-            _node_rules_version(one) != version for one in nodes
+            _node_rules_version(node) != version for node in nodes
         ):
             return 0
         # Computations that overlapped the change may have cached old results.

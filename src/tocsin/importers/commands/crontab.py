@@ -163,7 +163,7 @@ def _build_environment(
             "https_proxy; pass them with --set, or import on that host without --runner"
         )
     variables = inherited | own
-    return {name: one for name, one in variables.items() if name not in _NOT_VARIABLES}, comment
+    return {name: value for name, value in variables.items() if name not in _NOT_VARIABLES}, comment
 
 
 def _decode_standard_input(text: str) -> str:

@@ -100,14 +100,16 @@ def append_commands(
     Raises ``InvalidFile`` if a known command has other settings.
     """
     changed = [
-        name for name, one in tables.items() if _behaviour(known.get(name, one)) != _behaviour(one)
+        name
+        for name, table in tables.items()
+        if _behaviour(known.get(name, table)) != _behaviour(table)
     ]
     if changed:
         raise InvalidFile(
             f"it already has {', '.join(changed[:10])}, with other settings",
             hint="Remove the old commands to replace them, or pass --prefix to keep both.",
         )
-    added = [_render_table(name, one) for name, one in tables.items() if name not in known]
+    added = [_render_table(name, table) for name, table in tables.items() if name not in known]
     if not added:
         return text
     return _validate_config("\n\n".join(filter(None, [text.rstrip(), *added])) + "\n")

@@ -115,18 +115,18 @@ def scan_crontab(
             continue
         location = f"line {index + 1}"
         try:
-            one = _parse_entry(line, location, table, environment, name_monitor)
+            entry = _parse_entry(line, location, table, environment, name_monitor)
         except Untranslatable as error:
             skipped.append(SkippedEntry(location=location, reason=str(error)))
             continue
-        found.append(one)
-        if one.replacement is not None:
-            lines[index] = one.replacement
+        found.append(entry)
+        if entry.replacement is not None:
+            lines[index] = entry.replacement
     settings = ""
     if (
         machine.server
         and not environment["TOCSIN_SERVER"]
-        and any(one.replacement for one in found)
+        and any(entry.replacement for entry in found)
     ):
         settings = f"TOCSIN_SERVER={machine.server}\n"
     return ScanResult(

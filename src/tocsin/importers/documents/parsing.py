@@ -43,7 +43,7 @@ def parse_text(text: str, warn: Callable[[ParseError], None]) -> list[Any]:
         found = [explain_yaml_error(error, text)]
     if json_error is not None and _BEGINS_AS_JSON.match(text):
         # For a duplicate key, the YAML parser has the exact line.
-        found = [one for one in found if one.message == json_error.message] or [json_error]
+        found = [error for error in found if error.message == json_error.message] or [json_error]
     raise ParseErrors(found)
 
 

@@ -65,7 +65,7 @@ class ParseErrors(Exception):
     """All errors in a document, in line order."""
 
     def __init__(self, found: Sequence[ParseError]) -> None:
-        super().__init__("; ".join(one.message for one in found))
+        super().__init__("; ".join(error.message for error in found))
         self.found = found
 
 
@@ -199,14 +199,18 @@ class _DocumentBuilder:
         path.pop()
         if not merged:
             return values
-        return {name: one for some in (*reversed(merged), values) for name, one in some.items()}
+        return {
+            name: value
+            for mapping in (*reversed(merged), values)
+            for name, value in mapping.items()
+        }
 
     def _resolve_merge_key(self, event: Any) -> dict[str, Any]:
         value = self._build_value(event)
         parts = value if isinstance(value, list) else [value]
         if not all(isinstance(part, dict) for part in parts):
             raise _error_at_event(event, "<< takes mappings, such as *base")
-        return {name: one for part in reversed(parts) for name, one in part.items()}
+        return {name: value for part in reversed(parts) for name, value in part.items()}
 
     def _parse_scalar(self, event: Any) -> Any:
         text = event.value

@@ -47,18 +47,20 @@ class Connection:
 
     def _read_parameters(self, parent: Mapping[str, Any], section: str) -> dict[str, str]:
         found = {}
-        for one in get_mappings(parent, section):
-            name, secret = get_text(one, "Key"), get_boolean(one, "IsValueSecret")
+        for parameter in get_mappings(parent, section):
+            name, secret = get_text(parameter, "Key"), get_boolean(parameter, "IsValueSecret")
             found[name] = (
                 self._secret_placeholder(name, section)
                 if secret
-                else get_text_with_placeholders(one, "Value")
+                else get_text_with_placeholders(parameter, "Value")
             )
         return found
 
     def _convert_oauth(self, oauth: Mapping[str, Any]) -> RequiredCredential:
         extra = get_mapping(oauth, "OAuthHttpParameters")
-        form, query = (_read_token_parameters(extra, one) for one in ("Body", "QueryString"))
+        form, query = (
+            _read_token_parameters(extra, section) for section in ("Body", "QueryString")
+        )
         headers = {name.lower() for name in self._read_parameters(extra, "HeaderParameters")}
         if (
             get_text(oauth, "HttpMethod", "POST") != "POST"
@@ -92,10 +94,10 @@ class Connection:
 
 def _read_token_parameters(parent: Mapping[str, Any], section: str) -> dict[str, str]:
     found = {}
-    for one in get_mappings(parent, f"{section}Parameters"):
-        name = get_text(one, "Key")
+    for parameter in get_mappings(parent, f"{section}Parameters"):
+        name = get_text(parameter, "Key")
         if name not in {"client_id", "client_secret"}:
-            if get_boolean(one, "IsValueSecret"):
+            if get_boolean(parameter, "IsValueSecret"):
                 raise Untranslatable(f"its token request has a secret parameter, {name}")
-            found[name] = get_text(one, "Value")
+            found[name] = get_text(parameter, "Value")
     return found

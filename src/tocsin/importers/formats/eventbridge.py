@@ -68,14 +68,18 @@ def read_eventbridge(
 ) -> None:
     """Import EventBridge schedules and scheduled rules, as one job or monitor per target."""
     collector.field_names = field_names
-    responses = [one for one in flatten_documents(documents) if isinstance(one, dict)]
+    responses = [
+        document for document in flatten_documents(documents) if isinstance(document, dict)
+    ]
     connections = {
-        str(one.get("ConnectionArn")): one for one in responses if "AuthParameters" in one
+        str(response.get("ConnectionArn")): response
+        for response in responses
+        if "AuthParameters" in response
     }
     destinations = {
-        str(one.get("ApiDestinationArn")): one
-        | {"Connection": connections.get(str(one.get("ConnectionArn")), {})}
-        for one in _iter_list_field(responses, "ApiDestinations")
+        str(destination.get("ApiDestinationArn")): destination
+        | {"Connection": connections.get(str(destination.get("ConnectionArn")), {})}
+        for destination in _iter_list_field(responses, "ApiDestinations")
     }
     targets: dict[str, list[dict[str, Any]]] = {}
     for response in responses:
@@ -115,14 +119,16 @@ def _iter_list_field(responses: Iterable[Mapping[str, Any]], name: str) -> Itera
     for response in responses:
         found = response.get(name)
         yield from (
-            one for one in (found if isinstance(found, list) else ()) if isinstance(one, dict)
+            item for item in (found if isinstance(found, list) else ()) if isinstance(item, dict)
         )
 
 
 def _iter_schedules_and_rules(responses: list[dict[str, Any]]) -> Iterator[dict[str, Any]]:
     yield from _iter_list_field(responses, "Schedules")
     yield from _iter_list_field(responses, "Rules")
-    yield from (one for one in responses if "Name" in one and "ConnectionArn" not in one)
+    yield from (
+        response for response in responses if "Name" in response and "ConnectionArn" not in response
+    )
 
 
 def _select_used_fields(
@@ -220,7 +226,8 @@ def _build_request(
 ) -> dict[str, Any]:
     parameters = get_mapping(target, "HttpParameters")
     segments = [
-        as_text(one, "PathParameterValues") for one in get_list(parameters, "PathParameterValues")
+        as_text(value, "PathParameterValues")
+        for value in get_list(parameters, "PathParameterValues")
     ]
     query = get_text_mapping(parameters, "QueryStringParameters") | connection.query
     headers = get_text_mapping(parameters, "HeaderParameters") | connection.headers

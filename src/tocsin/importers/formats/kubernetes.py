@@ -115,7 +115,7 @@ def _import_cron_job(
     container = next(iter(get_mappings(pod, "containers")), {})
     starting_deadline = get_integer(spec, "startingDeadlineSeconds", 0)
     active_deadline = min(
-        filter(None, (get_integer(one, "activeDeadlineSeconds", 0) for one in (job, pod))),
+        filter(None, (get_integer(part, "activeDeadlineSeconds", 0) for part in (job, pod))),
         default=0,
     )
     restarts = get_integer(job, "backoffLimit", 6)

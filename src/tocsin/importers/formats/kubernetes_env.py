@@ -30,7 +30,8 @@ class EnvironmentResolver:
     def __init__(self, resources: Iterable[Mapping[str, Any]], collector: ImportCollector) -> None:
         self._collector = collector
         self._resources = {
-            (str(one.get("kind")), *get_namespace_and_name(one)): one for one in resources
+            (str(resource.get("kind")), *get_namespace_and_name(resource)): resource
+            for resource in resources
         }
         self._sources: dict[tuple[str, ...], dict[str, str]] = {}
 

@@ -119,10 +119,10 @@ def read_terraform(text: str, collector: ImportCollector) -> None:
                     raise Untranslatable(
                         "count is 0" if "count" in block.attributes else "for_each is empty"
                     )
-                for one in instances:
-                    name = label if one.key is None else f"{label}-{one.key}"
+                for instance in instances:
+                    name = label if instance.key is None else f"{label}-{instance.key}"
                     resources.append(
-                        _Resource(kind, one.address, name, module.evaluate_arguments(one))
+                        _Resource(kind, instance.address, name, module.evaluate_arguments(instance))
                     )
         elif block.type == "resource" and _SCHEDULING_TYPE.search(address.partition(".")[0]):
             collector.skip(address, _UNSUPPORTED_TYPE)
@@ -149,22 +149,22 @@ def _iter_json_resources(
 ) -> Iterator[_Resource]:
     overrides = collector.options.variables
     unknown = {
-        one["address"]: one["change"].get("after_unknown")
-        for one in document.get("resource_changes") or ()
+        change["address"]: change["change"].get("after_unknown")
+        for change in document.get("resource_changes") or ()
     }
     modules = [(document.get("planned_values") or document["values"])["root_module"]]
     for module in modules:
         modules += module.get("child_modules") or ()
-        for one in module.get("resources") or ():
-            if one.get("mode") == "data":
+        for resource in module.get("resources") or ():
+            if resource.get("mode") == "data":
                 continue
-            address = one.get("address") or f"{one['type']}.{one.get('name')}"
-            if one["type"] in _TYPES:
+            address = resource.get("address") or f"{resource['type']}.{resource.get('name')}"
+            if resource["type"] in _TYPES:
                 values = _insert_placeholders(
-                    one["values"], unknown.get(address), address, overrides
+                    resource["values"], unknown.get(address), address, overrides
                 )
-                yield _Resource(one["type"], address, str(one["name"]), {**values})
-            elif _SCHEDULING_TYPE.search(one["type"]):
+                yield _Resource(resource["type"], address, str(resource["name"]), {**values})
+            elif _SCHEDULING_TYPE.search(resource["type"]):
                 collector.skip(address, _UNSUPPORTED_TYPE)
 
 
@@ -246,10 +246,10 @@ def _import_resources(resources: list[_Resource], collector: ImportCollector) ->
     read_eventbridge(aws, collector, _terraform_field_names(AWS_FIELD_NAMES))
     # A reason starts with the API's name of a field; use Terraform's.
     collector.entries[start:] = [
-        one._replace(reason=re.sub(r"^[\w.]+", lambda name: _snake_case(name[0]), one.reason))
-        if isinstance(one, SkippedEntry)
-        else one
-        for one in collector.entries[start:]
+        entry._replace(reason=re.sub(r"^[\w.]+", lambda name: _snake_case(name[0]), entry.reason))
+        if isinstance(entry, SkippedEntry)
+        else entry
+        for entry in collector.entries[start:]
     ]
 
 
@@ -283,7 +283,7 @@ def _rename_keys(value: Any, rename: Callable[[str], str]) -> Any:
 def _convert_connection(value: Any, block: str = "") -> Any:
     """Convert a Terraform EventBridge connection to the field names of the AWS API."""
     if isinstance(value, list):
-        items = [_convert_connection(one, block) for one in value]
+        items = [_convert_connection(item, block) for item in value]
         return items[0] if items and block in _SINGLE_BLOCKS else items
     if not isinstance(value, dict):
         return value

@@ -100,14 +100,17 @@ class Evaluator:
             return None
         if kind == "object":
             types = {
-                self._evaluate_key(key, {}): one
-                for key, one in map(children, children(children(inner)[0]))
+                self._evaluate_key(key, {}): expression
+                for key, expression in map(children, children(children(inner)[0]))
             }
-            return {key: self.convert_to_type(value.get(key), one) for key, one in types.items()}
+            return {
+                key: self.convert_to_type(value.get(key), item_type)
+                for key, item_type in types.items()
+            }
         if kind == "tuple":
             return list(map(self.convert_to_type, value, children(children(inner)[0])))
         elements = functions.unify_element_types(
-            {key: self.convert_to_type(one, inner) for key, one in get_collection_items(value)}
+            {key: self.convert_to_type(item, inner) for key, item in get_collection_items(value)}
         )
         if kind == "map":
             return elements
@@ -222,7 +225,9 @@ class Evaluator:
         self.budget.spend_for_size(source)
         lines = source.split("\n")[1:-2]
         if source.startswith("<<-"):
-            indent = min((len(one) - len(one.lstrip()) for one in lines if one.strip()), default=0)
+            indent = min(
+                (len(line) - len(line.lstrip()) for line in lines if line.strip()), default=0
+            )
             lines = [line[indent:] if line.strip() else line for line in lines]
         text, position = "".join(f"{line}\n" for line in lines), 0
         while start := _TEMPLATE_START.search(text, position):
@@ -256,7 +261,7 @@ class Evaluator:
             return functions.values_equal(left, right) == (symbol == "DOUBLE_EQ")
         try:
             result = _NUMERIC_OPERATORS[symbol](
-                *(Decimal(str(to_number(one))) for one in (left, right))
+                *(Decimal(str(to_number(operand))) for operand in (left, right))
             )
         except ArithmeticError:
             raise Unresolved("a division without a result") from None
@@ -292,7 +297,7 @@ class Evaluator:
         values = value if isinstance(value, list) else [] if value is None else [value]
         self.budget.spend(len(values))
         return self._follow_attribute_path(
-            [self._follow_attribute_path(one, steps[:end], scope) for one in values],
+            [self._follow_attribute_path(item, steps[:end], scope) for item in values],
             steps[end:],
             scope,
         )

@@ -155,9 +155,11 @@ _FUNCTIONS: dict[str, Callable[..., Any]] = {
     "chomp": _with_string_arguments(lambda text: text.rstrip("\r\n")),
     "coalesce": _coalesce,
     "compact": lambda values: [
-        to_string(one) for one in require_known(values) if one not in (None, "")
+        to_string(item) for item in require_known(values) if item not in (None, "")
     ],
-    "concat": lambda *lists: [value for one in lists for _, value in get_collection_items(one)],
+    "concat": lambda *lists: [
+        value for collection in lists for _, value in get_collection_items(collection)
+    ],
     "contains": lambda values, wanted: any(
         values_equal(value, wanted) for _, value in get_collection_items(values)
     ),
@@ -177,7 +179,7 @@ _FUNCTIONS: dict[str, Callable[..., Any]] = {
     "lower": _with_string_arguments(lambda text: _convert_case(text, str.lower)),
     "max": lambda *values: max(map(to_number, values)),
     "merge": lambda *maps: {
-        key: value for one in maps for key, value in (require_known(one) or {}).items()
+        key: value for mapping in maps for key, value in (require_known(mapping) or {}).items()
     },
     "min": lambda *values: min(map(to_number, values)),
     "nonsensitive": lambda value: value,

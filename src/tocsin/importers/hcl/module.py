@@ -138,8 +138,8 @@ class Module:
 
     def _evaluate_resource(self, block: Block) -> Any:
         objects = {
-            one.key: Namespace(one.address, partial(self._evaluate_attribute, one))
-            for one in self._expand_instances(block)
+            instance.key: Namespace(instance.address, partial(self._evaluate_attribute, instance))
+            for instance in self._expand_instances(block)
         }
         return list(objects.values()) if "count" in block.attributes else objects.get(None, objects)
 
@@ -160,7 +160,10 @@ class Module:
             ResourceInstance(f"{address}[{index}]", None, block, scope)
             for index, block in enumerate(blocks)
         )
-        return [Namespace(one.address, partial(self._evaluate_attribute, one)) for one in nested]
+        return [
+            Namespace(instance.address, partial(self._evaluate_attribute, instance))
+            for instance in nested
+        ]
 
     def _expand_instances(self, block: Block) -> list[ResourceInstance]:
         address = ".".join(block.labels)
@@ -218,9 +221,9 @@ class Module:
 
 def _find_static_blocks(parent: Block, name: str) -> list[Block]:
     """Return the nested blocks of a type, or none if a dynamic block adds to them."""
-    if any(one.type == "dynamic" and one.labels == (name,) for one in parent.blocks):
+    if any(block.type == "dynamic" and block.labels == (name,) for block in parent.blocks):
         return []
-    return [one for one in parent.blocks if one.type == name]
+    return [block for block in parent.blocks if block.type == name]
 
 
 def _replace_unknown_values(value: Any, path: str) -> Any:

@@ -67,9 +67,9 @@ class HttpCall:
             return self
         attempts, own = min(count + 1, 100), self.retry["max_attempts"]
         extra = [
-            one
-            for one in self.retry.get("on", ())
-            if one not in self.fails_on and f"{one[0]}xx" not in self.fails_on
+            status
+            for status in self.retry.get("on", ())
+            if status not in self.fails_on and f"{status[0]}xx" not in self.fails_on
         ]
         call = replace(
             self, retry={"max_attempts": attempts, **backoff, "on": self.fails_on + extra}

@@ -85,7 +85,9 @@ def is_only_logging(text: str) -> bool:
         words = [list(map(expander.expand, command.words)) for command in commands]
     except Untranslatable:
         return False
-    return not any(one.redirects for one in commands) and all(one[0] in LOGGING for one in words)
+    return not any(command.redirects for command in commands) and all(
+        word[0] in LOGGING for word in words
+    )
 
 
 def parse_argv_call(

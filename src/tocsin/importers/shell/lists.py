@@ -33,7 +33,7 @@ def split_list(text: str) -> list[tuple[int, str]] | None:
     while at < len(text):
         char, expected = text[at], closers[-1] if closers else ""
         is_quoted = expected == '"'
-        opener = next((one for one in _CLOSERS if text.startswith(one, at)), "")
+        opener = next((closer for closer in _CLOSERS if text.startswith(closer, at)), "")
         if char in "\\`" or (char == "'" and not is_quoted):
             opaque = _OPAQUE.match(text, at)
             if opaque is None or (char == "'" and "}" in closers):

@@ -140,8 +140,10 @@ class Examination:
 
     async def _list_problems(self, own: Iterable[Problem], *, integration: bool) -> list[Finding]:
         stored = () if self.store is None else (await self.store.list_problems()).problems
-        found = {one.problem.id: (one.problem, ", ".join(one.nodes)) for one in stored}
-        found |= {one.id: (one, "") for one in own if one.id not in found}
+        found = {
+            tracked.problem.id: (tracked.problem, ", ".join(tracked.nodes)) for tracked in stored
+        }
+        found |= {problem.id: (problem, "") for problem in own if problem.id not in found}
         return [
             integrations.problem_finding(problem, nodes)
             for problem, nodes in found.values()

@@ -58,7 +58,9 @@ async def check_channels(
 ) -> CheckResult:
     """Connect to each enabled channel of all namespaces. Only ``send_test`` sends a message."""
     channels = [
-        one for one in await store.list_documents(None, DocumentKind.CHANNEL) if one.enabled
+        channel
+        for channel in await store.list_documents(None, DocumentKind.CHANNEL)
+        if channel.enabled
     ]
     failing, slots = await store.failing_channels(None), asyncio.Semaphore(CONCURRENT_CHANNELS)
 
@@ -83,7 +85,7 @@ async def check_channels(
         problem = f"channel {name}{_suffix(namespace)}: {error}"
         return None if error is None else Finding(code="channel", problem=problem, remedy=remedy)
 
-    findings = [one for one in await asyncio.gather(*map(check, channels)) if one]
+    findings = [finding for finding in await asyncio.gather(*map(check, channels)) if finding]
     namespaces = set(await store.namespaces() or [DEFAULT_NAMESPACE])
     findings += (
         Finding(
@@ -91,7 +93,7 @@ async def check_channels(
             problem=f"the namespace {name} has no enabled channel, so nobody hears of its failures",
             remedy="add one on the Channels page, or with `tocsin channels set`",
         )
-        for name in sorted(namespaces - {one.namespace for one in channels})
+        for name in sorted(namespaces - {channel.namespace for channel in channels})
     )
     done = "sent a test message" if send_test else "connected, and sent no message"
     spare = [
@@ -129,15 +131,15 @@ async def check_credentials(
     service = CredentialService(
         store=store, now=int, new_id=str, vault=out.vault, catalog=out.credentials, check_host=None
     )  # It saves nothing here, and so needs neither the time nor ids.
-    for one in documents:
+    for document in documents:
         try:
-            credential = Credential.from_json(one.data)
-            await service.check_usable(one.namespace, credential)
+            credential = Credential.from_json(document.data)
+            await service.check_usable(document.namespace, credential)
         except InvalidInput as error:
-            problem = f"credential {one.name}{_suffix(one.namespace)}: {error}"
+            problem = f"credential {document.name}{_suffix(document.namespace)}: {error}"
             remedy = "correct the credential or its secrets"
             findings.append(Finding(code="credential", problem=problem, remedy=remedy))
-    names = {(one.namespace, one.name) for one in documents}
+    names = {(document.namespace, document.name) for document in documents}
     for namespace, name, url in parse_inputs(settings.sqs_inputs):
         if (namespace, name) not in names:
             problem = f"the SQS input {url} needs the credential {name}{_suffix(namespace)}"
@@ -156,7 +158,7 @@ async def check_sso(sso: "SingleSignOn | None") -> list[Finding]:
         return []
     findings = []
     for provider in dict.fromkeys(
-        [sso.provider, *(one.provider for one in sso.token_issuers.values())]
+        [sso.provider, *(issuer.provider for issuer in sso.token_issuers.values())]
     ):
         try:
             await provider.keys(reload=True)

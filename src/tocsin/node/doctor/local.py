@@ -98,7 +98,7 @@ async def _has_master_key(settings: Settings, store: SecretStore) -> bool:
         return True
     if await asyncio.to_thread(Path(f"{path}.key").exists):
         return True
-    if any(one.source is None for one in await store.list_secrets()):
+    if any(secret.source is None for secret in await store.list_secrets()):
         raise StoreError(
             f"{path}.key is missing, so the stored secrets cannot be decrypted; "
             "restore it, or set TOCSIN_SECRET_KEY"
@@ -127,9 +127,11 @@ def _report_errors(findings: list[Finding]) -> Iterator[None]:
     except InvalidInput as error:
         findings += (
             Finding(
-                code="setting", problem=one.message, remedy=f"correct TOCSIN_{one.field.upper()}"
+                code="setting",
+                problem=problem.message,
+                remedy=f"correct TOCSIN_{problem.field.upper()}",
             )
-            for one in error.problems
+            for problem in error.problems
         )
     except (TocsinError, OSError) as error:
         problem, _, remedy = str(error).partition("; ")

@@ -112,7 +112,10 @@ class Program:
         """The functions that are not routes, by ``PROGRAM/NAME``."""
         self.plain_routes: set[str] = set()
         """The routes that the application runs in a thread, by ``PROGRAM/NAME``."""
-        self.jobs = {job: self._build_job_definition(job, one) for job, one in declared.items()}
+        self.jobs = {
+            job: self._build_job_definition(job, declaration)
+            for job, declaration in declared.items()
+        }
         self.has_routes = len(self.functions) < len(self.jobs)
         urls = [job["target"]["url"] for job in self.jobs.values() if "url" in job["target"]]
         self.own_urls = [*filter(is_this_machine, urls), *filter(None, [address])]
@@ -131,7 +134,8 @@ class Program:
     def is_other_release(self, capabilities: frozenset[str] | None) -> bool:
         """Whether a node with these capabilities may run another version of this program."""
         return capabilities is None or any(
-            one.startswith(f"release:{self.name}/") and one != self._release for one in capabilities
+            capability.startswith(f"release:{self.name}/") and capability != self._release
+            for capability in capabilities
         )
 
     def _build_job_definition(self, name: str, declaration: JobDeclaration) -> dict[str, Any]:
@@ -189,14 +193,19 @@ def _require_callable(name: str, function: Callable[..., Any], job: dict[str, An
     given = {"call", *(job.get("params") or ()), *(job["target"].get("arguments") or ())}
     # `run_later` supplies the arguments of a function that has no schedule.
     is_scheduled = not job.get("schedule", {}).get("on_demand") or job.get("after")
-    for one in inspect.signature(function).parameters.values():
+    for parameter in inspect.signature(function).parameters.values():
         is_of_route = (
-            isinstance(one.default, params.Depends | FieldInfo) or one.annotation is Request
+            isinstance(parameter.default, params.Depends | FieldInfo)
+            or parameter.annotation is Request
         )
-        lacks = is_of_route or (one.default is one.empty and is_scheduled)
-        is_given = one.name in given
-        if lacks and not is_given and one.kind not in {one.VAR_KEYWORD, one.VAR_POSITIONAL}:
+        lacks = is_of_route or (parameter.default is parameter.empty and is_scheduled)
+        is_given = parameter.name in given
+        if (
+            lacks
+            and not is_given
+            and parameter.kind not in {parameter.VAR_KEYWORD, parameter.VAR_POSITIONAL}
+        ):
             raise TypeError(
-                f"{name} needs the argument {one.name}; a function takes only `call` and the job's "
-                "params, and a route needs its application: Node(app=app)"
+                f"{name} needs the argument {parameter.name}; a function takes only `call` and "
+                "the job's params, and a route needs its application: Node(app=app)"
             )

@@ -63,7 +63,7 @@ class JobSync:
             self._excluded_jobs.add(owned[name])
             capability = self._program.job_capability(name)
             if not any(
-                one.capabilities is None or capability in one.capabilities for one in others
+                node.capabilities is None or capability in node.capabilities for node in others
             ):
                 try:
                     await self._client.jobs.delete(owned[name])
@@ -132,7 +132,7 @@ class JobSync:
         try:
             self._ids[name] = (await self._client.request("PUT", f"/jobs/{name}", definition))["id"]
         except Refused as error:
-            problems = {(one.field, one.code) for one in error.errors}
+            problems = {(problem.field, problem.code) for problem in error.errors}
             if problems and problems <= _EXPIRED:
                 log.warning("function.schedule_expired", job=name, error=str(error))
                 if name in self._ids:  # Its previous schedule must not keep firing.

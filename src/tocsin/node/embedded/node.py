@@ -249,8 +249,8 @@ def _parse_settings(values: Mapping[str, Any]) -> Settings:
         return Settings(**{name: _setting_value(value) for name, value in values.items()})
     except ValidationError as error:
         problems = [
-            ": ".join([*map(str, one["loc"]), one["msg"].removeprefix("Value error, ")])
-            for one in error.errors()
+            ": ".join([*map(str, problem["loc"]), problem["msg"].removeprefix("Value error, ")])
+            for problem in error.errors()
         ]
         raise ValueError("; ".join(problems)) from None
 

@@ -73,7 +73,8 @@ class LogCompactor:
 
     async def _recover_space(self, status: EtcdStatus) -> None:
         replicas = {
-            one.address: one for one in (*self._status.roster.replicas(), self._status.state)
+            replica.address: replica
+            for replica in (*self._status.roster.replicas(), self._status.state)
         }
         position = safe_trim_position(
             await asyncio.gather(*map(self._fetch_state, replicas.values())), crowded=True

@@ -49,7 +49,11 @@ async def fetch_peer_info(peers: Peers, address: Address) -> PeerInfo:
     response = await peers.call(str(address), "hello", None, timeout=2)
     try:
         return PeerInfo(
-            **{one.name: response[one.name] for one in fields(PeerInfo) if one.name in response}
+            **{
+                field.name: response[field.name]
+                for field in fields(PeerInfo)
+                if field.name in response
+            }
         )
     except TypeError:
         raise StoreUnavailable(f"{address} is not the cluster port of a Tocsin node") from None
@@ -60,18 +64,18 @@ def choose_founder(nodes: Sequence[PeerInfo]) -> PeerInfo:
 
     Raises ``InvalidInput`` if several nodes have data.
     """
-    with_data = [one for one in nodes if one.has_data]
+    with_data = [node for node in nodes if node.has_data]
     if len(with_data) > 1:
-        furthest = max(with_data, key=lambda one: (one.position, one.name))
-        are_copies = furthest.position and len({one.cluster for one in with_data}) == 1
+        furthest = max(with_data, key=lambda peer: (peer.position, peer.name))
+        are_copies = furthest.position and len({peer.cluster for peer in with_data}) == 1
         raise InvalidInput.of(
             "database",
-            f"{' and '.join(sorted(one.name for one in with_data))} each have data, and a cluster "
-            "starts from one file; move the others away"
+            f"{' and '.join(sorted(peer.name for peer in with_data))} each have data, and a "
+            "cluster starts from one file; move the others away"
             + (f" (that of {furthest.name} is the newest)" if are_copies else ""),
             "foreign_data",
         )
-    return min(with_data or nodes, key=lambda one: one.address)
+    return min(with_data or nodes, key=lambda peer: peer.address)
 
 
 class ClusterJoiner:
@@ -108,7 +112,7 @@ class ClusterJoiner:
             return
         while True:
             others, failures = await self._query_peers()
-            members = [one for one in others if one.is_member]
+            members = [peer for peer in others if peer.is_member]
             if members:
                 admitted = await self._request_admission(members)
                 if admitted is not None:
@@ -118,7 +122,7 @@ class ClusterJoiner:
             elif failures or len(others) + 1 < self.size:
                 self._waits(
                     f"a new cluster needs all of its {self.size} nodes, and has {len(others) + 1}"
-                    + "".join(f"; {one}" for one in failures)
+                    + "".join(f"; {failure}" for failure in failures)
                 )
             elif (first := choose_founder([self._own(), *others])) == self._own():
                 self.founded = True
@@ -169,8 +173,10 @@ class ClusterJoiner:
                 responses[hello.address] = hello
 
         found = await asyncio.to_thread(self._seeds.find_addresses)
-        await asyncio.gather(*(greet_one(one) for one in found if str(one) != own))
-        return [responses[one] for one in sorted(responses.keys() - {own})], sorted(failures)
+        await asyncio.gather(*(greet_one(address) for address in found if str(address) != own))
+        return [responses[address] for address in sorted(responses.keys() - {own})], sorted(
+            failures
+        )
 
     async def _request_admission(self, members: Sequence[PeerInfo]) -> dict[str, str] | None:
         """Ask the cluster to add this node; return the other etcd members' URLs if it does."""

@@ -87,7 +87,7 @@ class MembershipManager:
     @property
     def voters(self) -> int:
         """The number of voting etcd members."""
-        return sum(one.votes for one in self._members)
+        return sum(member.votes for member in self._members)
 
     async def voter_addresses(self) -> list[str]:
         """Return the addresses of voting nodes, or of all configured nodes if etcd is down."""
@@ -103,15 +103,17 @@ class MembershipManager:
     def _list_replicas(self) -> list[ReplicaInfo]:
         """List the replicas, including etcd members that have never published a status."""
         found = {
-            _member_address(one): ReplicaInfo(
-                name=one.name or _member_address(one), address=_member_address(one), role="silent"
+            _member_address(member): ReplicaInfo(
+                name=member.name or _member_address(member),
+                address=_member_address(member),
+                role="silent",
             )
-            for one in self._members
+            for member in self._members
         }
         for copy in (*self._roster.replicas(), self._status.state):
             has_stopped = copy.role == "silent" and self._roster.is_replica_stopped(copy.address)
             found[copy.address] = replace(copy, role="stopped") if has_stopped else copy
-        return sorted(found.values(), key=lambda one: one.name)
+        return sorted(found.values(), key=lambda member: member.name)
 
     async def promote_learners(self) -> None:
         """Promote non-voting etcd members (learners) once they have caught up, until cancelled."""
@@ -133,14 +135,14 @@ class MembershipManager:
 
     async def has_member_url(self, url: str) -> bool:
         """Whether an etcd member has this peer URL."""
-        return any(one.url == url for one in await self._refresh_members())
+        return any(member.url == url for member in await self._refresh_members())
 
     async def handle_join(self, text: str) -> dict[str, str]:
         """Handle a node's request to join; return the other etcd members' URLs if it is allowed."""
         address = _parse_address(text)
         try:
             is_member = any(
-                _member_address(one) == str(address) for one in await self._refresh_members()
+                _member_address(member) == str(address) for member in await self._refresh_members()
             )
         except StoreUnavailable as error:
             if self._status.etcd_error is None and self._status.last_error is None:
@@ -152,8 +154,8 @@ class MembershipManager:
         if not (is_member or self._certified or await asyncio.to_thread(self._is_seed, address)):
             raise Conflict(f"an admin must admit this node: tocsin cluster join {address}")
         await self.admit_node(text)
-        others = [one for one in self._members if _member_address(one) != str(address)]
-        return {one.name or f"{one.id:x}": one.url for one in others}
+        others = [member for member in self._members if _member_address(member) != str(address)]
+        return {member.name or f"{member.id:x}": member.url for member in others}
 
     def _is_seed(self, address: Address) -> bool:
         return not {address, *resolve_address(address)}.isdisjoint(self._seeds.find_addresses())
@@ -170,17 +172,17 @@ class MembershipManager:
             raise Conflict(f"{hello.name} has data of its own; move its database file away")
         async with self._changing:
             await self._refresh_members()
-            for one in self._list_replicas():
-                if one.name == hello.name and one.address != hello.address:
+            for replica in self._list_replicas():
+                if replica.name == hello.name and replica.address != hello.address:
                     raise Conflict(
-                        f"the node at {one.address} is called {one.name} too; choose another "
-                        f"--node-name, or run: tocsin cluster leave {one.name}"
+                        f"the node at {replica.address} is called {replica.name} too; choose "
+                        f"another --node-name, or run: tocsin cluster leave {replica.name}"
                     )
             if not hello.is_member and self._process is not None:
                 await self._add_learner(
                     hello, self._process.peer_url(_parse_address(hello.address))
                 )
-            elif all(one.address != hello.address for one in self._list_replicas()):
+            elif all(replica.address != hello.address for replica in self._list_replicas()):
                 raise Conflict(f"{hello.name} is a member of another cluster")
         return hello.name
 
@@ -204,19 +206,21 @@ class MembershipManager:
         """Return a node's status; raise ``Conflict`` if its removal would leave no quorum."""
         await self._refresh_members()
         copies = self._list_replicas()
-        found = next((one for one in copies if name in {one.name, one.address}), None)
+        found = next((copy for copy in copies if name in {copy.name, copy.address}), None)
         if found is None:
-            names = ", ".join(one.name for one in copies)
+            names = ", ".join(copy.name for copy in copies)
             raise NotFound(f"the cluster has no node {name[:100]!r}; its nodes are {names}")
         if len(copies) == 1:
             raise Conflict(f"{found.name} is the only node; stop it instead")
         left = [
-            one
-            for one in leader_candidates(copies, found.address)
-            if await self._is_reachable(one.address)
+            replica
+            for replica in leader_candidates(copies, found.address)
+            if await self._is_reachable(replica.address)
         ]
         voting = [
-            one for one in self._members if one.votes and _member_address(one) != found.address
+            member
+            for member in self._members
+            if member.votes and _member_address(member) != found.address
         ]
         if 2 * len(left) <= len(voting):
             raise Conflict(
@@ -240,7 +244,7 @@ class MembershipManager:
         for member in members:
             if _member_address(member) == address:
                 await self._etcd.remove_member(member.id)
-        self._members = [one for one in members if _member_address(one) != address]
+        self._members = [member for member in members if _member_address(member) != address]
         log.info("member.left", address=address)
 
     async def transfer_raft_leadership(self) -> None:
@@ -250,7 +254,9 @@ class MembershipManager:
             self._list_replicas(), status.options.address
         )
         others = {copy.address for copy in copies}
-        able = [one for one in self._members if one.votes and _member_address(one) in others]
+        able = [
+            member for member in self._members if member.votes and _member_address(member) in others
+        ]
         with suppress(StoreError):
             if able and (await self._etcd.status()).is_leader:
                 await self._etcd.move_leader(able[0].id)

@@ -180,14 +180,14 @@ class ClusterParticipant:
             problems.append("this node has not yet compared its etcd history with a majority")
         own = status.state
         values = [f"{seen.leader} leads"] if seen.leader else []
-        values += [", ".join(f"{one.name} is at position {one.position}" for one in seen.copies)]
+        values += [", ".join(f"{copy.name} is at position {copy.position}" for copy in seen.copies)]
         return ReadinessCheck(
             name="cluster", ok=ok and not own.problem, detail="; ".join(values + problems)
         )
 
     async def send(self, message: bytes) -> None:
         """Send change events to all peers, ignoring errors: peers detect missed messages."""
-        others = {one.address for one in usable_replicas(self._status.roster.replicas())}
+        others = {replica.address for replica in usable_replicas(self._status.roster.replicas())}
         await asyncio.gather(
             *(
                 self._peers.call(address, "news", message.decode(), timeout=1)

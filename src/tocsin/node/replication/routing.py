@@ -262,7 +262,7 @@ class LeaderRouter:
 
     async def _forward(self, leader: str, scope: Scope, request: _ReplayableRequest) -> None:
         client = (scope.get("client") or ["local"])[0]
-        headers = [one for one in scope["headers"] if one[0] not in _NOT_FORWARDED]
+        headers = [header for header in scope["headers"] if header[0] not in _NOT_FORWARDED]
         headers += [
             (TOKEN, self._state.roster.identity.token.encode()),
             (CLIENT, f"{scope['scheme']} {client}".encode("latin-1")),
@@ -279,7 +279,7 @@ class LeaderRouter:
                 sending.cancel()
 
     async def _relay_response(self, scope: Scope, exchange: HttpExchange, send: Send) -> None:
-        headers = [one for one in exchange.headers if one[0] not in _HOP_BY_HOP]
+        headers = [header for header in exchange.headers if header[0] not in _HOP_BY_HOP]
         self._min_position = max(self._min_position, int(dict(headers).get(POSITION, 0)))
         if scope["path"].startswith(_AUTH_PATHS) and exchange.status < 300:
             self._forget_keys()

@@ -375,8 +375,12 @@ class _Startup:
         def is_needed() -> bool:
             # If all nodes stop together, the others need a quorum to store their last results.
             copies = status.roster.replicas()
-            others = [one for one in usable_replicas(copies) if one.address != str(self._address)]
-            draining = any(one.stopping for one in others)
+            others = [
+                replica
+                for replica in usable_replicas(copies)
+                if replica.address != str(self._address)
+            ]
+            draining = any(replica.stopping for replica in others)
             return draining and 2 * len(others) <= len(copies) and status.etcd_error is None
 
         await status.wait_until(lambda: not is_needed(), self._settings.shutdown_grace / 1_000)

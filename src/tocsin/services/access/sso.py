@@ -231,13 +231,15 @@ def _lacks_groups(claim_sets: Sequence[Claims], rules: Sequence[RoleRule]) -> bo
 
 
 def _no_role_error(name: str, claim_sets: Sequence[Claims], rules: Sequence[RoleRule]) -> NoRole:
-    claims = {claim: value for one in claim_sets for claim, value in one.items()}
-    tested = {one.claim for rule in rules for one in rule.conditions}
-    emails = [one for rule in rules for one in rule.conditions if one.claim == "email"]
+    claims = {claim: value for claim_set in claim_sets for claim, value in claim_set.items()}
+    tested = {condition.claim for rule in rules for condition in rule.conditions}
+    emails = [
+        condition for rule in rules for condition in rule.conditions if condition.claim == "email"
+    ]
     if _lacks_groups(claim_sets, rules):
         reason = _GROUPS_OMITTED
     elif not has_verified_email(claims) and any(
-        one.accepts(str(claims.get("email"))) for one in emails
+        email.accepts(str(claims.get("email"))) for email in emails
     ):
         reason = "the provider does not confirm their address with email_verified or xms_edov"
     else:

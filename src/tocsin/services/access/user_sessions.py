@@ -57,7 +57,7 @@ class UserSessionService(AuditedService[AccessStore]):
     async def list(self) -> Sequence[tuple[Identity, Session]]:
         """Return the open sessions with their users, oldest first."""
         sessions = await self._store.list_user_sessions(self._now())
-        return [(Identity.decode(one.identity or ""), one) for one in sessions]
+        return [(Identity.decode(session.identity or ""), session) for session in sessions]
 
     async def end(self, data: object) -> EndedSessions:
         """End all sessions of everybody who is known by a name or address."""

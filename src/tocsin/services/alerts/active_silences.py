@@ -50,8 +50,8 @@ class ActiveSilenceService(ScopedService):
         scope = self._scope
         jobs = await self._store.resolve_jobs(self._scope.namespace, job_ids)
         subjects = [as_subject(job) for job in jobs.values() if scope.can_see(job)]
-        for one in monitor_ids:
-            found = await self._store.find_monitor(scope.namespace, one)
+        for monitor_id in monitor_ids:
+            found = await self._store.find_monitor(scope.namespace, monitor_id)
             if found is not None and scope.grant.allows_tags(found.monitor.spec.tags):
                 subjects.append(as_subject(found.monitor))
         return await _covering_silences(await self._load_active(), subjects)
@@ -65,24 +65,28 @@ class ActiveSilenceService(ScopedService):
         """
         active = await self._load_active()
         found = {}
-        async for one in cooperatively(incidents):
-            closed_at = one.state.closed_at
+        async for incident in cooperatively(incidents):
+            closed_at = incident.state.closed_at
             if closed_at is None:
-                down = [subject for subject in one.subjects if subject.recovered_at is None]
-                found[one.state.id] = await _covering_silences(active, down)
+                down = [subject for subject in incident.subjects if subject.recovered_at is None]
+                found[incident.state.id] = await _covering_silences(active, down)
                 continue
             left = [
                 (silence, until)
                 for silence, until in active
                 if silence.is_quick_silence and (silence.starts_at or 0) <= closed_at
             ]
-            subjects = await load_all_subjects(self._store, self._scope, one) if left else ()
-            found[one.state.id] = await _covering_silences(left, subjects)
+            subjects = await load_all_subjects(self._store, self._scope, incident) if left else ()
+            found[incident.state.id] = await _covering_silences(left, subjects)
         return found
 
     async def _load_active(self) -> Sequence[tuple[Silence, Millis]]:
         documents = await self._store.list_documents(self._scope.namespace, DocumentKind.SILENCE)
-        silences = (silence_from_json(one.name, one.data) for one in documents if one.enabled)
+        silences = (
+            silence_from_json(document.name, document.data)
+            for document in documents
+            if document.enabled
+        )
         now = self._now()
         return [
             (silence, until)
@@ -99,4 +103,4 @@ async def _covering_silences(
     async for silence, until in cooperatively(active):
         if ids := [subject.id for subject in silence.scope.select(subjects)]:
             found.append(ActiveSilence(silence=silence, active_until=until, subject_ids=ids))
-    return sorted(found, key=lambda one: -one.active_until)
+    return sorted(found, key=lambda silence: -silence.active_until)

@@ -38,12 +38,14 @@ class BoardService(DocumentService[_Store]):
     async def validate(self, name: str, data: object, before: Document | None) -> DocumentContent:
         fields = validate_input(BoardIn, data, READ_ONLY)
         kinds = {
-            one.name: one.data.get("kind")
-            for one in await self._store.list_documents(self._scope.namespace, DocumentKind.CHANNEL)
+            channel.name: channel.data.get("kind")
+            for channel in await self._store.list_documents(
+                self._scope.namespace, DocumentKind.CHANNEL
+            )
         }
         channel = fields["channel"]
         if kinds.get(channel) != "slack":
-            slack = ", ".join(sorted(one for one, kind in kinds.items() if kind == "slack"))
+            slack = ", ".join(sorted(name for name, kind in kinds.items() if kind == "slack"))
             message = f"must be a channel of kind slack; available: {slack or 'none yet'}"
             raise InvalidInput.of("channel", message, "unknown_channel")
         every = fields.get("every")

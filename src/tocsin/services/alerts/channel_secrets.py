@@ -145,4 +145,6 @@ def without_references(fields: Collection[str], settings: Mapping[str, Json]) ->
 
 def _texts(value: Json) -> list[str]:
     items = list(value.values()) if isinstance(value, dict) else value
-    return [one for one in (items if isinstance(items, list) else [items]) if isinstance(one, str)]
+    return [
+        item for item in (items if isinstance(items, list) else [items]) if isinstance(item, str)
+    ]

@@ -153,7 +153,7 @@ class ChannelService(DocumentService[_Store]):
         secret = {field: value for field, value in settings.items() if field in encrypted}
         default = fields.get("default")
         if default is None:
-            others = [one for one in await self.list() if one.name != name]
+            others = [channel for channel in await self.list() if channel.name != name]
             default = not others if before is None else bool(before.data.get("default"))
         return DocumentContent(
             data={
@@ -230,7 +230,7 @@ class ChannelService(DocumentService[_Store]):
     async def find_delivery_gap(self, repaired: Collection[str]) -> str | None:
         """Return why no channel can deliver an alert, not counting errors of ``repaired`` ones."""
         channels = await self.list()
-        enabled = {one.name for one in channels if one.enabled}
+        enabled = {channel.name for channel in channels if channel.enabled}
         failing = await self._store.failing_channels(self._scope.namespace)
         if not enabled:
             return "every channel is disabled" if channels else "there is no channel"
@@ -276,7 +276,7 @@ class ChannelService(DocumentService[_Store]):
         """Return the delivery state of channels of one namespace, by name."""
         if not channels:
             return {}
-        names, namespace = [one.name for one in channels], channels[0].namespace
+        names, namespace = [channel.name for channel in channels], channels[0].namespace
         last = await self._store.last_deliveries(namespace, names)
         failing = await self._store.failing_channels(namespace)
         unselected = await load_unselected_channels(self._store, namespace)

@@ -63,23 +63,24 @@ class IncidentRetryService(ScopedService):
         )
         state, subjects = await self._incidents.with_scope(self._scope).get_with_all_subjects(ref)
         jobs = await self._store.resolve_jobs(
-            self._scope.namespace, [one.id for one in subjects if one.kind is SubjectKind.JOB]
+            self._scope.namespace,
+            [subject.id for subject in subjects if subject.kind is SubjectKind.JOB],
         )
         periods = {
-            one.id: (
-                min(one.since, state.opened_at),
-                one.recovered_at or state.closed_at or FOREVER,
+            subject.id: (
+                min(subject.since, state.opened_at),
+                subject.recovered_at or state.closed_at or FOREVER,
             )
-            for one in subjects
-            if is_runnable(jobs.get(one.id)) and self._scope.can_see(jobs[one.id])
+            for subject in subjects
+            if is_runnable(jobs.get(subject.id)) and self._scope.can_see(jobs[subject.id])
         }
-        by_id = {one.id: one for one in subjects}
+        by_id = {subject.id: subject for subject in subjects}
         unsuccessful = await self._store.list_unsuccessful(periods)
         selection = await self._scheduler.select(
             [
-                one
-                for one in unsuccessful
-                if _belongs_to_incident(one, jobs[one.job_id], by_id[one.job_id])
+                execution
+                for execution in unsuccessful
+                if _belongs_to_incident(execution, jobs[execution.job_id], by_id[execution.job_id])
             ],
             jobs,
             latest_only=bool(fields.get("latest_only")),

@@ -60,9 +60,11 @@ class IncidentTimelineService(ScopedService):
         audited = await self._list_actions(state, subjects)
         deliveries = await self._store.incident_deliveries(state, limit=MAX_ENTRIES)
         messages = (
-            delivery_event(one.at, one.channel, one.notification_type.value, one.error)
-            for one in reversed(deliveries)
-            if one.notification_type is not NotificationType.CHANGED
+            delivery_event(
+                delivery.at, delivery.channel, delivery.notification_type.value, delivery.error
+            )
+            for delivery in reversed(deliveries)
+            if delivery.notification_type is not NotificationType.CHANGED
         )
         entries = (entry for found in audited for entry in found)
         calendars = await load_calendars(self._store, state.namespace)
@@ -78,7 +80,7 @@ class IncidentTimelineService(ScopedService):
         self, state: IncidentState, subjects: Sequence[Subject]
     ) -> list[Sequence[AuditEntry]]:
         """Return the audit entries of the incident's period, in one list per type of subject."""
-        since = min([state.opened_at, *(one.since for one in subjects)])
+        since = min([state.opened_at, *(subject.since for subject in subjects)])
 
         async def find(
             subject_type: str, keys: Collection[str] | None, after_closing: Millis = CLOSING_DELAY
@@ -88,14 +90,17 @@ class IncidentTimelineService(ScopedService):
                 namespace=state.namespace,
                 subject_type=subject_type,
                 subjects=keys,
-                actions=[one for one in known if one.startswith(f"{subject_type}.")],
+                actions=[action for action in known if action.startswith(f"{subject_type}.")],
                 since=since,
                 until=None if state.closed_at is None else state.closed_at + after_closing,
                 limit=MAX_ENTRIES,
             )
             return await self._store.list_actions(query)
 
-        ids = {kind: [one.id for one in subjects if one.kind is kind] for kind in SubjectKind}
+        ids = {
+            kind: [subject.id for subject in subjects if subject.kind is kind]
+            for kind in SubjectKind
+        }
         # Entries about executions name their job, and a deleted job's name may be another's now.
         jobs = [
             job

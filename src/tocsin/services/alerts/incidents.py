@@ -64,10 +64,10 @@ async def load_all_subjects(
     store: AlertStore, scope: CallerScope, incident: IncidentView
 ) -> Sequence[Subject]:
     """Return every job and monitor of an incident that the caller may see, ordered by id."""
-    subjects = sorted(incident.subjects, key=lambda one: one.id)
+    subjects = sorted(incident.subjects, key=lambda subject: subject.id)
     if len(subjects) < incident.state.subjects:
         subjects = list(await store.incident_subjects(incident.state.id))
-    return [one for one in subjects if scope.grant.allows_tags(one.tags)]
+    return [subject for subject in subjects if scope.grant.allows_tags(subject.tags)]
 
 
 class IncidentService(AuditedService[_Store]):
@@ -111,16 +111,17 @@ class IncidentService(AuditedService[_Store]):
         """Count its jobs' waiting and running retries of runs that were due before it closed."""
         subjects = await load_all_subjects(self._store, self._scope, incident)
         return await self._store.count_unfinished_retries(
-            [one.id for one in subjects if one.kind is SubjectKind.JOB],
+            [subject.id for subject in subjects if subject.kind is SubjectKind.JOB],
             incident.state.closed_at or FOREVER,
         )
 
     async def subject_histories(self, incident: IncidentView) -> Mapping[str, SubjectHistory]:
         """Return when each failing job or monitor of an incident last succeeded and was edited."""
         namespace = self._scope.namespace
-        down = [one for one in incident.subjects if one.recovered_at is None]
+        down = [subject for subject in incident.subjects if subject.recovered_at is None]
         jobs = await self._store.resolve_jobs(
-            self._scope.namespace, [one.id for one in down if one.kind is SubjectKind.JOB]
+            self._scope.namespace,
+            [subject.id for subject in down if subject.kind is SubjectKind.JOB],
         )
         found = {}
         for subject in down:
@@ -170,13 +171,13 @@ class IncidentService(AuditedService[_Store]):
         """
         scope, stored = self._scope, await self._store.list_problems()
         visible = (
-            one
-            for one in stored.problems
-            if one.namespace == scope.namespace
-            or (of_installation and one.problem.concerns_installation)
-            if scope.grant.allows_tags(one.subject_info().tags)
+            problem
+            for problem in stored.problems
+            if problem.namespace == scope.namespace
+            or (of_installation and problem.problem.concerns_installation)
+            if scope.grant.allows_tags(problem.subject_info().tags)
         )
-        return sorted(visible, key=lambda one: not one.problem.critical)
+        return sorted(visible, key=lambda tracked: not tracked.problem.critical)
 
     async def deliveries(self, ref: str) -> Sequence[Delivery]:
         """List an incident's notifications, newest first; raises ``NotFound`` if it is unknown."""
@@ -198,9 +199,11 @@ class IncidentService(AuditedService[_Store]):
         note = f"Kept paused when incident {found.state.number} was closed"
         noted = self.with_note(self._scope.note or note)
         takeovers = [
-            noted._new_audit_entry("job.pause", AuditSubject(type="job", id=one.id, name=one.name))
-            for one in await load_all_subjects(self._store, self._scope, found)
-            if one.paused_by_rule
+            noted._new_audit_entry(
+                "job.pause", AuditSubject(type="job", id=subject.id, name=subject.name)
+            )
+            for subject in await load_all_subjects(self._store, self._scope, found)
+            if subject.paused_by_rule
         ]
         return await self._apply_change(found, close_manually, "incident.close", takeovers)
 

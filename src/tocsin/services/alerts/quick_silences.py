@@ -68,7 +68,7 @@ class QuickSilenceService(SilenceService[_Store]):
         await self._delete_oldest_ended(now)
         created = []
         for kind in SubjectKind:
-            names = sorted({one.name for one in subjects if one.kind is kind})
+            names = sorted({subject.name for subject in subjects if subject.kind is kind})
             for start in range(0, len(names), MAX_NAMES):
                 body = {
                     "name": f"quick-{label[:80]}-{self._new_id()[-8:]}",
@@ -91,9 +91,9 @@ class QuickSilenceService(SilenceService[_Store]):
         if not self._scope.sees_all_jobs:
             selector = silence.scope
             visible = [
-                await self._is_visible(kind, one)
+                await self._is_visible(kind, name)
                 for kind in selector.kinds
-                for one in selector.names
+                for name in selector.names
             ]
             if not any(visible):
                 raise NotFound(f"there is no silence {name[:100]!r}")
@@ -121,11 +121,11 @@ class QuickSilenceService(SilenceService[_Store]):
 
     async def _delete_oldest_ended(self, now: Millis) -> None:
         documents = await self.list()
-        stored = (silence_from_json(one.name, one.data) for one in documents)
+        stored = (silence_from_json(document.name, document.data) for document in documents)
         ended = sorted(
-            (one.ends_at, one.name)
-            for one in stored
-            if one.is_quick_silence and one.ends_at is not None and one.ends_at <= now
+            (silence.ends_at, silence.name)
+            for silence in stored
+            if silence.is_quick_silence and silence.ends_at is not None and silence.ends_at <= now
         )
         for _, name in ended[: max(0, len(documents) + 1 - KEPT_SILENCES)]:
             with suppress(NotFound):  # Another request deleted it.

@@ -12,11 +12,11 @@ ON_CALL_KINDS: Final = frozenset({"pagerduty", "opsgenie"})
 
 def require_report_channel(name: str, channels: Sequence[Document], field: str, what: str) -> None:
     """Raise ``InvalidInput`` for ``field`` unless a channel exists and can receive ``what``."""
-    usable = [one.name for one in channels if one.data.get("kind") not in ON_CALL_KINDS]
+    usable = [channel.name for channel in channels if channel.data.get("kind") not in ON_CALL_KINDS]
     if name in usable:
         return
     available = f"available: {', '.join(usable[:20]) or 'none yet'}"
-    if any(one.name == name for one in channels):
+    if any(channel.name == name for channel in channels):
         message = f"is an on-call service, which cannot receive {what}; {available}"
         raise InvalidInput.of(field, message, "unsuitable_channel")
     raise InvalidInput.of(field, f"must be an existing channel; {available}", "unknown_channel")

@@ -67,9 +67,9 @@ class RuleService(DocumentService):
             position=fields.get("position") or 0,
         )
         existing = await self._store.list_documents(self._scope.namespace, DocumentKind.CHANNEL)
-        stored = [one.name for one in existing]
+        stored = [channel.name for channel in existing]
         for field, names in (("channels", rule.channels), ("escalate.channels", rule.escalate_to)):
-            for unknown in (one for one in names or () if one not in stored):
+            for unknown in (name for name in names or () if name not in stored):
                 message = (
                     f"there is no channel {unknown!r}; available: {', '.join(stored) or 'none yet'}"
                 )

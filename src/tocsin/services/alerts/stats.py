@@ -37,7 +37,7 @@ class AlertStatsService:
         """Return the current numbers of monitors, open incidents and failing channels."""
         stored = await self._store.list_problems()
         return AlertStats(
-            problems=Counter(one.problem.kind for one in stored.problems),
+            problems=Counter(problem.problem.kind for problem in stored.problems),
             monitors=await self._store.count_monitors(None, self._now()),
             open_incidents=await self._store.count_open_incidents(None),
             undeliverable_incidents=len(await self._store.undeliverable_incidents(None)),

@@ -17,9 +17,11 @@ class _Store(BackfillStore, JobStore, Protocol): ...
 async def check_backfills(store: _Store, known: Sequence[Problem], now: Millis) -> list[Problem]:
     """Return the problems of backfills, and dismiss those that have ended without a recovery."""
     backfills = await store.list_open_backfills()
-    jobs = await store.get_jobs([one.job_id for one in backfills]) if backfills else {}
+    jobs = await store.get_jobs([backfill.job_id for backfill in backfills]) if backfills else {}
     checked = (
-        check_backfill(one, jobs[one.job_id], now) for one in backfills if one.job_id in jobs
+        check_backfill(backfill, jobs[backfill.job_id], now)
+        for backfill in backfills
+        if backfill.job_id in jobs
     )
     found = [problem for problem in checked if problem is not None]
     current = {problem.id for problem in found}
@@ -33,5 +35,5 @@ async def check_backfills(store: _Store, known: Sequence[Problem], now: Millis) 
 async def _has_recovered(store: _Store, problem: Problem) -> bool:
     job = (await store.find_jobs(problem.namespace or "", [problem.name])).get(problem.name)
     return job is not None and any(
-        is_watched(one, job) for one in await store.list_backfills(job.id, 1)
+        is_watched(backfill, job) for backfill in await store.list_backfills(job.id, 1)
     )

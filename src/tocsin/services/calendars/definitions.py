@@ -54,7 +54,9 @@ def read_calendar_and_import(
         add_problem(problems, "market", "excludes country: their holidays differ", "conflict")
     if calendar.region and not calendar.country:
         add_problem(problems, "region", "needs a country", "conflict")
-    if (count := sum(len(one.days) for one in calendar.closed + calendar.open)) > MAX_DATES:
+    if (
+        count := sum(len(date_range.days) for date_range in calendar.closed + calendar.open)
+    ) > MAX_DATES:
         message = f"lists {count:,} days together with `open`; at most {MAX_DATES:,} are accepted"
         add_problem(problems, "closed", message, "too_long")
     if problems:

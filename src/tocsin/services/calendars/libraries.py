@@ -36,7 +36,7 @@ def load_holidays(calendar: Calendar, years: range, this_year: int) -> Holidays:
             warnings.simplefilter("always")
             found = load(years=year)
         # Outside its range the library returns nothing, or warns and returns only a part.
-        is_partial = any(one.category is UserWarning for one in raised)
+        is_partial = any(warning.category is UserWarning for warning in raised)
         if year >= this_year and (is_partial or not found.start_year <= year <= found.end_year):
             break
         closed |= dict(found)

@@ -228,8 +228,8 @@ class DocumentService(AuditedService[StoreT_co], ABC):
     async def _audit_entry(
         self, action: str, before: Document | None, after: Document | None
     ) -> AuditEntry:
-        one = after or before
-        assert one is not None  # noqa: S101  # there is at least one side
+        document = after or before
+        assert document is not None  # noqa: S101  # there is at least one side
         old, new = (self.audit_fields(side) if side else None for side in (before, after))
-        subject = AuditSubject(type=str(self.kind), name=one.name)
+        subject = AuditSubject(type=str(self.kind), name=document.name)
         return self._new_audit_entry(f"{self.kind}.{action}", subject, old, new)

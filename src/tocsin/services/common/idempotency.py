@@ -76,7 +76,7 @@ class IdempotencyKey:
                 "hours; use a new key for a new request",
                 code="idempotency_key_reused",
             )
-        return [str(one) for one in stored.result] if isinstance(stored.result, list) else []
+        return [str(item) for item in stored.result] if isinstance(stored.result, list) else []
 
 
 def _require_valid_key(key: str) -> None:

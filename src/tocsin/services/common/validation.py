@@ -72,7 +72,7 @@ def validate_input(schema: type[T], data: object, read_only: frozenset[str] = fr
         return _adapter(schema).validator.validate_python(_trim_unknown(schema, data))  # type: ignore[no-any-return]
     except ValidationError as error:
         found = _first_errors(error, MAX_PROBLEMS)
-    raise InvalidInput([to_field_problem(one, schema, read_only) for one in found])
+    raise InvalidInput([to_field_problem(problem, schema, read_only) for problem in found])
 
 
 def _trim_unknown(schema: object, data: object) -> object:
@@ -124,12 +124,12 @@ def validate_partial(
         return _adapter(schema).validator.validate_python(_trim_unknown(schema, data)), []
     except ValidationError as error:
         found = _first_errors(error, MAX_PROBLEMS + 1)
-    problems = [to_field_problem(one, schema, read_only) for one in found[:MAX_PROBLEMS]]
+    problems = [to_field_problem(problem, schema, read_only) for problem in found[:MAX_PROBLEMS]]
     if not isinstance(data, dict) or len(found) > MAX_PROBLEMS:
         raise InvalidInput(problems)
     rest = dict(data)
-    for one in found:
-        _remove_invalid(rest, data, [part for part in one["loc"] if part != "[key]"], fallbacks)
+    for problem in found:
+        _remove_invalid(rest, data, [part for part in problem["loc"] if part != "[key]"], fallbacks)
     try:
         return _adapter(schema).validator.validate_python(rest), problems
     except ValidationError:
@@ -163,7 +163,7 @@ def drop_redundant_problems(
     for problem in problems:
         parts = problem.field.split(".")
         paths |= {".".join(parts[: size + 1]) for size in range(len(parts))}
-    return [one for one in found if one.field not in paths]
+    return [problem for problem in found if problem.field not in paths]
 
 
 def to_field_problem(

@@ -59,7 +59,7 @@ class CredentialCatalog:
                 began = self._requests
                 found = await self._store.list_documents(namespace, DocumentKind.CREDENTIAL)
                 self._namespaces[namespace] = {
-                    one.name: Credential.from_json(one.data) for one in found
+                    document.name: Credential.from_json(document.data) for document in found
                 }
                 self._loaded_at[namespace] = began
 

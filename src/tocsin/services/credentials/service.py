@@ -67,7 +67,7 @@ class CredentialService(DocumentService[ConfigurationStore]):
 
     def _require_admin_for_node_identity(self, *versions: Mapping[str, Json]) -> None:
         # Whoever chooses the origins can collect the node's tokens.
-        uses_identity = any(one.get("node_identity") for one in versions)
+        uses_identity = any(version.get("node_identity") for version in versions)
         if uses_identity and not self._scope.grant.allows(Action.ADMIN):
             raise Forbidden(
                 "only an admin may create, change or delete a credential with node_identity"

@@ -130,7 +130,7 @@ class RetryService(ScopedService):
         counts = result if len(periods) > 1 else None
         if added:
             return added[0], counts
-        if running := next((one for one in covering if one.live), None):
+        if running := next((execution for execution in covering if execution.live), None):
             under_way = await executions.get(running.id)
             return RequestedExecution(execution=under_way, replayed=True), counts
         if wanted:
@@ -177,7 +177,8 @@ class RetryService(ScopedService):
             page = await executions.page(replace(query, cursor=cursor))
             seen, cursor = seen + len(page.items), page.next
             jobs |= await self._store.resolve_jobs(
-                self._scope.namespace, list({one.job_id for one in page.items} - jobs.keys())
+                self._scope.namespace,
+                list({execution.job_id for execution in page.items} - jobs.keys()),
             )
             runnable = [run for run in page.items if is_runnable(jobs.get(run.job_id))]
             failed += [run for run in runnable if not paused or _is_owed(run, jobs[run.job_id])]

@@ -89,10 +89,15 @@ class RetryScheduler(ScopedService):
         """
         periods = await self._executions.find_repeats(finished, jobs, in_bulk=True)
         consent = Consent(self._now(), uncertain=repeat_uncertain)
-        lost = [one for one in finished if is_range_lost(one, jobs[one.job_id])]
+        lost = [
+            execution for execution in finished if is_range_lost(execution, jobs[execution.job_id])
+        ]
         if latest_only:
-            latest = {one.execution.job_id: one for one in periods}
-            periods, lost = [one for one in periods if one is latest[one.execution.job_id]], []
+            latest = {period.execution.job_id: period for period in periods}
+            periods, lost = (
+                [period for period in periods if period is latest[period.execution.job_id]],
+                [],
+            )
         uncertain = sum(
             find_objection(repeat.period, consent) is Objection.UNCERTAIN for repeat in periods
         )
@@ -103,7 +108,7 @@ class RetryScheduler(ScopedService):
             consent=consent,
             uncertain=uncertain,
             more=more or len(periods) > MAX_RETRIED,
-            unknown=sum(one.skipped_count or 0 for one in lost),
+            unknown=sum(execution.skipped_count or 0 for execution in lost),
         )
 
     async def schedule(
@@ -118,7 +123,7 @@ class RetryScheduler(ScopedService):
 
         The retries of a job that does not allow overlap queue. ``keyed`` is stored with the first.
         """
-        jobs, job_ids = selection.jobs, [one.execution.job_id for one in selection.periods]
+        jobs, job_ids = selection.jobs, [period.execution.job_id for period in selection.periods]
         fitting = await self._limit_to_queue_space(selection.periods, jobs)
         found = len(job_ids) + selection.unknown
         result = BulkRetryResult(
@@ -127,7 +132,7 @@ class RetryScheduler(ScopedService):
             more=selection.more,
             jobs=len(set(job_ids)),
             at_most_once=sum(
-                jobs[one].spec.delivery is DeliveryMode.AT_MOST_ONCE for one in job_ids
+                jobs[job_id].spec.delivery is DeliveryMode.AT_MOST_ONCE for job_id in job_ids
             ),
             uncertain=selection.uncertain,
         )
@@ -147,7 +152,7 @@ class RetryScheduler(ScopedService):
         uncertain = sum(
             not run.live and has_unknown_outcome(jobs[run.job_id], run) for run in concurrent
         )
-        started = sum(one.execution.live and not one.replayed for one in added)
+        started = sum(requested.execution.live and not requested.replayed for requested in added)
         return replace(
             result,
             found=found,
@@ -162,13 +167,13 @@ class RetryScheduler(ScopedService):
         """Drop the retries for which a job that runs one execution at a time has no queue space."""
         unfinished: dict[str, LiveCounts] = {}
         fitting = []
-        for one in found:
-            job = jobs[one.execution.job_id]
+        for repeat in found:
+            job = jobs[repeat.execution.job_id]
             live = unfinished.get(job.id) or await self._count_unfinished(job)
             scheduled = not job.spec.schedule.is_on_demand
             decision = queue_on_overlap(job.spec.execution_overlap, live, scheduled=scheduled)
             if decision.state is not State.SKIPPED:
-                fitting.append(one)
+                fitting.append(repeat)
                 live = LiveCounts(
                     running=live.running + (not decision.queued),
                     queued=live.queued + decision.queued,
@@ -207,7 +212,7 @@ class RetryScheduler(ScopedService):
             due = max(due, self._now())
             slot = RetryTiming(fire_time=fire_time, due=due)
             try:
-                one = await executions.retry_period(
+                requested = await executions.retry_period(
                     period,
                     consent=selection.consent,
                     keyed=keyed,
@@ -216,8 +221,8 @@ class RetryScheduler(ScopedService):
             except (NotFound, Conflict, Forbidden):
                 continue  # Its job was deleted or cancelled meanwhile, or starts a hidden one.
             keyed = None
-            added.append(one)
-            if one.execution.live and not one.replayed:
+            added.append(requested)
+            if requested.execution.live and not requested.replayed:
                 due += interval
         return added
 
@@ -227,9 +232,9 @@ class RetryScheduler(ScopedService):
         """Retry the periods, keeping the order of those that belong to the same job."""
         slots = asyncio.Semaphore(CONCURRENCY)
 
-        async def run(some: Sequence[Repeat]) -> list[RequestedExecution]:
+        async def run(repeats: Sequence[Repeat]) -> list[RequestedExecution]:
             async with slots:
-                return await self._start_in_order(selection, some, 0)
+                return await self._start_in_order(selection, repeats, 0)
 
         levels: dict[int, dict[str, list[Repeat]]] = {}
         for repeat in periods:

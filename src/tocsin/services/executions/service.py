@@ -175,10 +175,12 @@ class ExecutionService(AuditedService[_Store]):
         if wait is None or self._scope.sees_all_jobs:
             return wait
         jobs = await self._store.resolve_jobs(
-            self._scope.namespace, [one.job_id for one in wait.holders]
+            self._scope.namespace, [holder.job_id for holder in wait.holders]
         )
         visible = {job.id for job in jobs.values() if self._scope.can_see(job)}
-        return replace(wait, holders=[one for one in wait.holders if one.job_id in visible])
+        return replace(
+            wait, holders=[holder for holder in wait.holders if holder.job_id in visible]
+        )
 
     async def _is_visible(self, execution: Execution) -> bool:
         if execution.namespace != self._scope.namespace:

@@ -147,8 +147,8 @@ class ParentFinder:
             self._parents |= {name: [] for name in ordered}
             level = set()
             for start in range(0, len(ordered), JOBS_PER_READ):
-                some = ordered[start : start + JOBS_PER_READ]
-                found = await self._store.resolve_jobs(self._scope.namespace, some)
+                part = ordered[start : start + JOBS_PER_READ]
+                found = await self._store.resolve_jobs(self._scope.namespace, part)
                 for job in (job for name, job in found.items() if name == job.name):
                     if job.name in named:
                         self._found[SubjectKind.JOB, job.name] = job
@@ -190,12 +190,13 @@ class ParentFinder:
         """Return a job's parents and children."""
         parents = [(entry, await self._find(entry)) for entry in job.spec.after]
         children = await self._store.list_children(job.id, limit=MAX_LISTED_CHILDREN + 1)
-        visible = [one for one in children[:MAX_LISTED_CHILDREN] if self._can_see(one)]
+        visible = [child for child in children[:MAX_LISTED_CHILDREN] if self._can_see(child)]
         return Relatives(
             parents=[
-                (entry, one if one and self._can_see(one) else None) for entry, one in parents
+                (entry, parent if parent and self._can_see(parent) else None)
+                for entry, parent in parents
             ],
-            children=sorted(visible, key=lambda one: one.name),
+            children=sorted(visible, key=lambda child: child.name),
             more_children=len(children) > MAX_LISTED_CHILDREN,
         )
 
@@ -205,7 +206,7 @@ class ParentFinder:
         """Raise ``Conflict`` if a parent that is to be deleted has children besides these ids."""
         found = await self._store.list_children(parent.id, limit=len(besides) + MAX_NAMED + 1)
         if children := [child for child in found if child.id not in besides]:
-            names = sorted(one.name for one in children if self._can_see(one))
+            names = sorted(child.name for child in children if self._can_see(child))
             raise used_parent_error(parent.name, names)
 
     def _can_see(self, subject: Job | Monitor) -> bool:
@@ -276,7 +277,7 @@ def parents_first(items: Sequence[object]) -> tuple[list[list[int]], dict[int, I
     indexes = {name: index for index, name in enumerate(names) if isinstance(name, str)}
     sorter = TopologicalSorter(
         {
-            index: [indexes[one] for one in named.get(index, ()) if one in indexes]
+            index: [indexes[parent] for parent in named.get(index, ()) if parent in indexes]
             for index in range(len(items))
         }
     )

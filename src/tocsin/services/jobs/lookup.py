@@ -85,7 +85,7 @@ class JobLookup(AuditedService[_StoreT_co]):
         found = await self._store.find_jobs(self._scope.namespace, refs)
         if ids:
             by_id = await self._store.get_jobs(list(ids.values()))
-            found |= {ref: by_id[one] for ref, one in ids.items() if one in by_id}
+            found |= {ref: by_id[job_id] for ref, job_id in ids.items() if job_id in by_id}
         return {
             ref: job
             for ref, job in found.items()

@@ -89,11 +89,11 @@ class LimitCache:
         if self._cached is not None and 0 <= now - self._cached[0] < MAX_AGE:
             return self._cached[1]
         max_jobs, min_intervals = {}, {}
-        for one in await self._store.list_documents(ALL_NAMESPACES, DocumentKind.LIMIT):
-            if isinstance(count := one.data["max_jobs"], int):
-                max_jobs[one.name] = count
-            if isinstance(interval := one.data["min_interval"], str):
-                min_intervals[one.name] = parse_duration(interval)
+        for limit in await self._store.list_documents(ALL_NAMESPACES, DocumentKind.LIMIT):
+            if isinstance(count := limit.data["max_jobs"], int):
+                max_jobs[limit.name] = count
+            if isinstance(interval := limit.data["min_interval"], str):
+                min_intervals[limit.name] = parse_duration(interval)
         limits = NamespaceLimits(max_jobs=max_jobs, min_intervals=min_intervals)
         if generation == self._generation:
             self._cached = now, limits
@@ -142,7 +142,11 @@ class LimitService(DocumentService[_Store]):
     @override
     async def list(self) -> Sequence[Document]:
         """List the limits of the namespaces that the caller can access."""
-        return [one for one in await super().list() if self._scope.grant.allows_namespace(one.name)]
+        return [
+            limit
+            for limit in await super().list()
+            if self._scope.grant.allows_namespace(limit.name)
+        ]
 
     @override
     async def find(self, name: str) -> Document | None:

@@ -73,7 +73,7 @@ def matches(pattern: str, value: str) -> bool:
     kinds: dict[tuple[bool, ...], str] = {}
     stand_ins = {
         character: kinds.setdefault(
-            tuple(character in some for some in selected.values()), character
+            tuple(character in characters for characters in selected.values()), character
         )
         for character in characters
     }

@@ -59,11 +59,11 @@ def read_parameters(
     """Validate declarations. If the job starts ``unattended``, each needs a default."""
     params = {}
     for name, given in (data or {}).items():
-        field, one = f"params.{name[:64]}", given or {}
+        field, declared = f"params.{name[:64]}", given or {}
         if not PARAM_NAME.fullmatch(name):
             message = "must be a name: a letter, then up to 63 letters, digits and _"
             add_problem(problems, field, message, "pattern")
-        pattern, default = one.get("pattern"), one.get("default")
+        pattern, default = declared.get("pattern"), declared.get("default")
         if pattern is not None and (problem := pattern_problem(pattern)):
             add_problem(problems, f"{field}.pattern", problem)
             pattern = None
@@ -75,8 +75,8 @@ def read_parameters(
         params[name] = Parameter(
             default=default,
             pattern=pattern,
-            description=one.get("description") or None,
-            path=one.get("path"),
+            description=declared.get("description") or None,
+            path=declared.get("path"),
         )
     return params
 

@@ -135,11 +135,11 @@ async def _build_proposed_changes(
 async def _last_durations(jobs: JobService, changes: Sequence[ProposedChange]) -> dict[str, Millis]:
     """Return the duration of each changed job's last execution, keyed by the job's new name."""
     found = {}
-    for one in changes[:MAX_TIMED_JOBS]:
-        if one.before is not None and one.after is not None:
-            last = (await jobs.get(one.before.id)).last_execution
+    for change in changes[:MAX_TIMED_JOBS]:
+        if change.before is not None and change.after is not None:
+            last = (await jobs.get(change.before.id)).last_execution
             if last is not None and last.attempts:
-                found[one.after.name] = round(last.duration_ms or 0)
+                found[change.after.name] = round(last.duration_ms or 0)
     return found
 
 
@@ -147,7 +147,7 @@ async def _add_parents(
     others: Sequence[Job], changes: Sequence[ProposedChange], jobs: JobService
 ) -> Sequence[Job]:
     """Add the unchanged parents of the changed jobs to ``others``."""
-    proposed = [one.after for one in changes if one.after is not None]
+    proposed = [change.after for change in changes if change.after is not None]
     names = {name for job in proposed for name in parent_job_names(job.spec)}
     names -= {job.name for job in (*proposed, *others)}
     return [*others, *(await jobs.find_by_refs(sorted(names))).values()]
@@ -157,8 +157,10 @@ async def _jobs_on_same_hosts(
     changes: Sequence[ProposedChange], find_scheduled: FindScheduled
 ) -> Sequence[Job]:
     """Return the other active jobs that call the same hosts as the changed jobs."""
-    ids = {job.id for one in changes for job in (one.before, one.after) if job is not None}
-    hosts = {one.after.spec.target.host for one in changes if one.after is not None} - {None}
+    ids = {job.id for change in changes for job in (change.before, change.after) if job is not None}
+    hosts = {change.after.spec.target.host for change in changes if change.after is not None} - {
+        None
+    }
     found: dict[str, Job] = {}
     for host in sorted(map(str, hosts))[:MAX_HOSTS]:
         scheduled = await find_scheduled(host)

@@ -111,14 +111,14 @@ class JobStream:
         key = self._key
         if key is None:
             return [
-                StreamLine(number=number, checked=one)
-                for (number, _), one in zip(numbered, checked, strict=True)
+                StreamLine(number=number, checked=result)
+                for (number, _), result in zip(numbered, checked, strict=True)
             ]
         return [
             self._with_idempotency_key(
-                StreamLine(number=number, checked=one), data, f"{key}:{number}"
+                StreamLine(number=number, checked=result), data, f"{key}:{number}"
             )
-            for (number, data), one in zip(numbered, checked, strict=True)
+            for (number, data), result in zip(numbered, checked, strict=True)
         ]
 
     async def store(self, lines: Sequence[StreamLine]) -> Sequence[Outcome]:

@@ -141,11 +141,11 @@ class JobUpserter:
             return await self._put_one(name, data, before, version)
 
         for start in range(0, len(items), CONCURRENCY):
-            some = list(enumerate(items[start : start + CONCURRENCY], start))
+            part = list(enumerate(items[start : start + CONCURRENCY], start))
             found = await asyncio.gather(
-                *(take(index, item) for index, item in some), return_exceptions=True
+                *(take(index, item) for index, item in part), return_exceptions=True
             )
-            for (index, _), outcome in zip(some, found, strict=True):
+            for (index, _), outcome in zip(part, found, strict=True):
                 if isinstance(outcome, UpsertedJob):
                     outcomes[index] = outcome
                 elif isinstance(outcome, _ITEM_ERRORS):

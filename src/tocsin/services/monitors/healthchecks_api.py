@@ -45,7 +45,11 @@ class CheckService:
     ) -> list[MonitorWithState]:
         """List the monitors that have all of ``tags`` and, if given, the ``slug``."""
         query = MonitorQuery(tags=tuple(map(to_monitor_tag, tags)))
-        return [one async for one in self._iter_monitors(query) if slug in {None, one.monitor.slug}]
+        return [
+            check
+            async for check in self._iter_monitors(query)
+            if slug in {None, check.monitor.slug}
+        ]
 
     async def find(self, ref: str) -> MonitorWithState:
         """Find a check by ping UUID or ``unique_key``; raises ``NotFound`` if there is none."""
@@ -54,9 +58,9 @@ class CheckService:
         except ValueError:
             found = None
             if len(ref) == 40:
-                async for one in self._iter_monitors(MonitorQuery()):
-                    if derive_unique_key(one) == ref.lower():
-                        return one
+                async for check in self._iter_monitors(MonitorQuery()):
+                    if derive_unique_key(check) == ref.lower():
+                        return check
         if found is None:
             raise NotFound("not found")
         return found
@@ -104,8 +108,10 @@ class CheckService:
     async def channel_ids(self) -> dict[str, str]:
         """Map channel names to healthchecks.io-style UUIDs."""
         return {
-            one.name: str(uuid5(NAMESPACE_URL, f"urn:tocsin:channel:{one.namespace}/{one.name}"))
-            for one in await self._channels.list()
+            channel.name: str(
+                uuid5(NAMESPACE_URL, f"urn:tocsin:channel:{channel.namespace}/{channel.name}")
+            )
+            for channel in await self._channels.list()
         }
 
     async def _update_changed_fields(
@@ -143,10 +149,10 @@ class CheckService:
             return (list(ids) or None) if text else []
         by_id = {found: name for name, found in ids.items()}
         names = []
-        for one in text.split(","):
-            name = one if one in ids else by_id.get(one.lower())
+        for entry in text.split(","):
+            name = entry if entry in ids else by_id.get(entry.lower())
             if name is None:
-                raise InvalidInput.of("channels", f"invalid channel identifier: {one}")
+                raise InvalidInput.of("channels", f"invalid channel identifier: {entry}")
             names.append(name)
         return names
 
@@ -158,18 +164,18 @@ class CheckService:
             text=unique.get("name") or None,
             tags=tuple(map(to_monitor_tag, unique.get("tags", "").split())),
         )
-        async for one in self._iter_monitors(query):
-            current = to_check_fields(one, None)
+        async for check in self._iter_monitors(query):
+            current = to_check_fields(check, None)
             if all(current.get(field) == value for field, value in unique.items()):
-                return one
+                return check
         return None
 
     async def _iter_monitors(self, query: MonitorQuery) -> AsyncIterator[MonitorWithState]:
         query = replace(query, limit=_PAGE)
         while True:
             page = await self._monitors.page(query)
-            for one in page.items:
-                yield one
+            for check in page.items:
+                yield check
             if page.next is None:
                 return
             query = replace(query, cursor=page.next)

@@ -93,7 +93,7 @@ def read_check(data: object) -> CheckSpec:
     unique = fields.get("unique", [])
     if not isinstance(unique, list):
         raise InvalidInput.of("unique", "is not an array", "type")
-    if any(each not in UNIQUE for each in unique):
+    if any(field not in UNIQUE for field in unique):
         raise InvalidInput.of("an item in 'unique'", "has unexpected value", "not_one_of")
     return CheckSpec(
         **texts,

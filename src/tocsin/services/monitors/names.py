@@ -14,7 +14,9 @@ MAX_CANDIDATES = 100
 
 def derive_name(text: str, otherwise: str) -> str:
     """Convert text to a valid monitor name."""
-    letters = "".join(one for one in normalize("NFKD", text) if not combining(one))
+    letters = "".join(
+        character for character in normalize("NFKD", text) if not combining(character)
+    )
     name = _OTHERS.sub("-", letters.lower())[:100].strip("-._")
     return name if is_name(name) else otherwise
 

@@ -104,8 +104,8 @@ class PingService:
     async def find_spec(self, ping: Ping) -> MonitorSpec | None:
         """Return the settings of a ping's monitor; ``None`` unless exactly one monitor matches."""
         if ping.ping_id is not None:
-            one = await self._finding.submit(ping.ping_id)
-            return None if one is None else one.monitor.spec
+            current = await self._finding.submit(ping.ping_id)
+            return None if current is None else current.monitor.spec
         scope = await self._by_key(ping.key)
         found = [] if scope is None else await self._find_visible_monitors(scope, ping.slug)
         return found[0].monitor.spec if len(found) == 1 else None
@@ -156,9 +156,9 @@ class PingService:
 
     async def _find_visible_monitors(self, scope: CallerScope, slug: str) -> list[MonitorWithState]:
         return [
-            one
-            for one in await self._store.find_by_slug(scope.namespace, sanitize_text(slug))
-            if scope.grant.allows_tags(one.monitor.spec.tags)
+            current
+            for current in await self._store.find_by_slug(scope.namespace, sanitize_text(slug))
+            if scope.grant.allows_tags(current.monitor.spec.tags)
         ]
 
     def _build_report(self, ping: Ping) -> Report:

@@ -194,7 +194,10 @@ class RegistrationService(ScopedService):
         """List the registered programs."""
         query = MonitorQuery(registered=True, limit=MAX_LISTED, now=self._now())
         page = await self._monitors.page(query)
-        return [RegisteredProgram(monitor=one.monitor, state=one.state) for one in page.items]
+        return [
+            RegisteredProgram(monitor=current.monitor, state=current.state)
+            for current in page.items
+        ]
 
     async def history(
         self, scheduler_id: str, limit: int

@@ -207,7 +207,7 @@ def state_json(usage: PoolUsage) -> dict[str, Json]:
 
 async def load_pool_names(store: DocumentStore, namespace: str) -> set[str]:
     """Return the names of a namespace's pools."""
-    return {one.name for one in await store.list_documents(namespace, DocumentKind.POOL)}
+    return {pool.name for pool in await store.list_documents(namespace, DocumentKind.POOL)}
 
 
 def require_pool(name: str, existing: Collection[str]) -> None:

@@ -73,7 +73,7 @@ class DigestService(DocumentService[_Store]):
             return None
         name = str(digest.data["channel"])
         channels = await self._store.list_documents(digest.namespace, DocumentKind.CHANNEL)
-        channel = next((one for one in channels if one.name == name), None)
+        channel = next((channel for channel in channels if channel.name == name), None)
         if channel is None or not channel.enabled:
             return f"the channel {name!r} {'is disabled' if channel else 'no longer exists'}"
         last = (await self._store.last_deliveries(digest.namespace, [name])).get(name)

@@ -96,7 +96,9 @@ class ChannelHandler(DocumentHandler):
         defined = [step for step in steps if step.definition is not None]
         omitted = [step for step in defined if (step.definition or {}).get("default") is None]
         explicit = {step.name for step in defined} - {step.name for step in omitted}
-        defaults = {one.name for one in await self._service.list() if one.data["default"]}
+        defaults = {
+            channel.name for channel in await self._service.list() if channel.data["default"]
+        }
         # The first channel is a default, unless all defaults are outside the file.
         others = defaults - explicit
         has_default = not others or any(step.name in others for step in steps)

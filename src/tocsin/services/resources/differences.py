@@ -30,7 +30,7 @@ def _compare(path: str, values: tuple[Any, Any], shown: tuple[Any, Any]) -> Iter
     if same_json(old, new):
         return
     members: list[Difference] = []
-    if all(isinstance(one, dict) for one in (*values, *shown)):
+    if all(isinstance(value, dict) for value in (*values, *shown)):
         for key in sorted(old.keys() | new.keys()):
             members += _compare(
                 f"{path}.{key}" if path else key,

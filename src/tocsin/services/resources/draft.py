@@ -107,7 +107,7 @@ class DraftStore(StoreProxy):
     async def _documents_of(self, kind: DocumentKind) -> dict[str, Document]:
         if kind not in self._documents:
             stored = await self._store.list_documents(self._namespace, kind)
-            self._documents.setdefault(kind, {one.name: one for one in stored})
+            self._documents.setdefault(kind, {document.name: document for document in stored})
         found = self._documents[kind] | self._written_documents[kind]
         return {name: document for name, document in found.items() if document}
 
@@ -177,8 +177,10 @@ class DraftStore(StoreProxy):
     async def list_secrets(self) -> Sequence[StoredSecret]:
         """List the namespace's secrets by name."""
         stored = await self._store.list_secrets()
-        found = {one.name: one for one in stored if one.namespace == self._namespace} | self.secrets
-        return [one for name in sorted(found) if (one := found[name])]
+        found = {
+            document.name: document for document in stored if document.namespace == self._namespace
+        } | self.secrets
+        return [document for name in sorted(found) if (document := found[name])]
 
     async def put_secret(self, secret: StoredSecret, **_: object) -> bool:
         """Save a secret."""
@@ -207,7 +209,9 @@ class DraftStore(StoreProxy):
         """Find jobs by name, as the draft has written them."""
         unwritten = [name for name in names if name not in self._written_jobs]
         found = await self._store.find_jobs(namespace, unwritten) if unwritten else {}
-        found.update((one, self._written_jobs[one]) for one in names if one in self._written_jobs)
+        found.update(
+            (name, self._written_jobs[name]) for name in names if name in self._written_jobs
+        )
         return {name: job for name, job in found.items() if job.status is not JobStatus.DELETED}
 
     async def resolve_jobs(self, namespace: str, refs: Sequence[str]) -> dict[str, Job]:
@@ -220,11 +224,11 @@ class DraftStore(StoreProxy):
     async def list_children(self, parent_id: str, *, limit: int) -> Sequence[Job]:
         """List the jobs that name a job or monitor which the draft has read."""
         stored = await self._store.list_children(parent_id, limit=limit)
-        if any(one.name in self._written_jobs for one in stored):
+        if any(job.name in self._written_jobs for job in stored):
             stored = await self._store.list_children(parent_id, limit=limit + len(self._jobs))
         watched = self._monitors.get(parent_id)
         key = (MONITOR, watched.monitor.name) if watched else (JOB, self._read_jobs[parent_id].name)
-        unchanged = (one for one in stored if one.name not in self._written_jobs)
+        unchanged = (job for job in stored if job.name not in self._written_jobs)
         return [*unchanged, *self._children.get(key, ())][:limit]
 
     async def list_followers(
@@ -254,21 +258,21 @@ class DraftStore(StoreProxy):
         self, sets: Sequence[JobBatch], *, limits: StorageLimits
     ) -> Sequence[CreateOutcome]:
         """Count new jobs against the limits, unless a name is taken."""
-        names = [one.job.name for batch in sets for one in batch.jobs]
+        names = [job.job.name for batch in sets for job in batch.jobs]
         taken = await self._store.find_jobs(self._namespace, names)
         outcomes: list[CreateOutcome] = []
         for batch in sets:
             if problems := [
-                name_taken_problem(one.job, f"jobs.{index}.name")
-                for index, one in enumerate(batch.jobs)
-                if one.job.name in taken
+                name_taken_problem(new.job, f"jobs.{index}.name")
+                for index, new in enumerate(batch.jobs)
+                if new.job.name in taken
             ]:
                 outcomes.append(InvalidInput(problems))
             else:
                 size = sum(len(new.text.encode()) for new in batch.jobs)
                 outcomes.append(await self._grow(limits, len(batch.jobs), size))
-                for one in () if outcomes[-1] else batch.jobs:
-                    self._write_job(one.job)
+                for new_job in () if outcomes[-1] else batch.jobs:
+                    self._write_job(new_job.job)
         return outcomes
 
     async def change_job(

@@ -61,13 +61,15 @@ async def export_resources(
             if kind == JOB and resource.stored.spec.after:
                 children.append((resource.stored, definition))
             secrets.update(
-                one.name for one in handler.references(resource.stored) if one.kind == SECRET
+                reference.name
+                for reference in handler.references(resource.stored)
+                if reference.kind == SECRET
             )
     await _detach_children(handlers[JOB], children, ended)
     if children:
         jobs, hidden = export.resources[plural(JOB)], services.hidden_parents.with_scope(scope)
         jobs[:] = await hidden.conceal(jobs)
-    exported = {one["name"] for one in export.resources.get(plural(SECRET), ())}
+    exported = {secret["name"] for secret in export.resources.get(plural(SECRET), ())}
     export.secrets = sorted(secrets - exported)
     export.owners = sorted(filter(None, owners))
     export.owner = owner or (owners.pop() if len(owners) == 1 else None)

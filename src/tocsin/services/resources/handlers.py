@@ -31,4 +31,6 @@ _SPECIAL: Mapping[str, type[Handler[Any]]] = {
 def make_handlers(services: ResourceServices, scope: CallerScope) -> Handlers:
     """Return a handler for each kind that the caller can see, in the order of creation."""
     handlers = (_SPECIAL.get(kind, DocumentHandler)(kind, services, scope) for kind in KINDS)
-    return {one.kind: one for one in handlers if one.has_tags or scope.sees_all_jobs}
+    return {
+        handler.kind: handler for handler in handlers if handler.has_tags or scope.sees_all_jobs
+    }

@@ -94,7 +94,7 @@ class JobHandler(Handler[Job]):
 
     @override
     async def find_renamed(self, ids: Collection[str]) -> Mapping[str, str]:
-        return {id_: one.name for id_, one in (await self.find(ids)).items()}
+        return {id_: resource.name for id_, resource in (await self.find(ids)).items()}
 
     @override
     async def save(self, steps: Sequence[Step[Job]]) -> None:
@@ -102,7 +102,8 @@ class JobHandler(Handler[Job]):
         groups, cycles = parents_first([definition for _, definition in pending])
         for index, error in cycles.items():
             pending[index][0].fail(error)
-        for group, start in ((one, at) for one in groups for at in range(0, len(one), BATCH)):
+        starts = [(group, at) for group in groups for at in range(0, len(group), BATCH)]
+        for group, start in starts:
             batch = [pending[index] for index in group[start : start + BATCH]]
             versions = await self._expected_versions([step for step, _ in batch])
             for step, definition in batch:
@@ -146,7 +147,7 @@ class JobHandler(Handler[Job]):
         The edit of a parent or calendar in an earlier step gives a job a new version.
         """
         planned = {
-            one.name: one.before.stored for one in steps if one.planned_version and one.before
+            step.name: step.before.stored for step in steps if step.planned_version and step.before
         }
         followers = {
             job.id: name
@@ -179,7 +180,8 @@ class JobHandler(Handler[Job]):
     @override
     def deletion_order(self, resources: Sequence[Resource[Job]]) -> Sequence[Resource[Job]]:
         links = [
-            {"name": one.name, "after": parent_job_names(one.stored.spec)} for one in resources
+            {"name": resource.name, "after": parent_job_names(resource.stored.spec)}
+            for resource in resources
         ]
         return [resources[index] for group in parents_first(links)[0][::-1] for index in group]
 
@@ -212,7 +214,9 @@ class JobHandler(Handler[Job]):
 
     @override
     def warning(self, step: Step[Job]) -> str | None:
-        before, after = (one and one.stored.spec for one in (step.before, step.after))
+        before, after = (
+            resource and resource.stored.spec for resource in (step.before, step.after)
+        )
         if (
             before
             and after
@@ -269,21 +273,26 @@ class MonitorHandler(Handler[MonitorWithState]):
         query: MonitorQuery | None = MonitorQuery(limit=BATCH)
         while query is not None:
             page = await self._monitors.page(query)
-            for one in page.items:
-                yield _monitor_resource(one)
+            for current in page.items:
+                yield _monitor_resource(current)
             query = None if page.next is None else replace(query, cursor=page.next)
 
     @override
     async def find(self, names: Collection[str]) -> Mapping[str, Resource[MonitorWithState]]:
         if len(names) <= MAX_LOOKUPS:
             found = {name: await self._monitors.find(name) for name in names}
-            return {name: _monitor_resource(one) for name, one in found.items() if one}
+            return {name: _monitor_resource(current) for name, current in found.items() if current}
         wanted = set(names)
-        return {ref: one async for one in self.all() for ref in (one.name, one.id) if ref in wanted}
+        return {
+            ref: resource
+            async for resource in self.all()
+            for ref in (resource.name, resource.id)
+            if ref in wanted
+        }
 
     @override
     async def find_renamed(self, ids: Collection[str]) -> Mapping[str, str]:
-        return {id_: one.name for id_, one in (await self.find(ids)).items()}
+        return {id_: resource.name for id_, resource in (await self.find(ids)).items()}
 
     @override
     async def save(self, steps: Sequence[Step[MonitorWithState]]) -> None:
@@ -361,9 +370,9 @@ class MonitorHandler(Handler[MonitorWithState]):
             yield Reference("parent", MONITOR, spec.parent)
 
 
-def _monitor_resource(one: MonitorWithState) -> Resource[MonitorWithState]:
-    monitor = one.monitor
-    return Resource(name=monitor.name, id=monitor.id, version=monitor.version, stored=one)
+def _monitor_resource(current: MonitorWithState) -> Resource[MonitorWithState]:
+    monitor = current.monitor
+    return Resource(name=monitor.name, id=monitor.id, version=monitor.version, stored=current)
 
 
 def _given_ping_id(step: Step[MonitorWithState]) -> str | None:

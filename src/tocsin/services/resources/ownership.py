@@ -43,7 +43,7 @@ class Ownership:
     async def load(cls, services: ResourceServices, scope: CallerScope, owner: str | None) -> Self:
         """Read the records. A key that is limited to tags sees none."""
         stored = await services.owners.with_scope(scope).list() if scope.sees_all_jobs else ()
-        return cls({one.name: cast("Record", one.data["owns"]) for one in stored}, owner)
+        return cls({owner.name: cast("Record", owner.data["owns"]) for owner in stored}, owner)
 
     def other_owners(self, kind: str, name: str, resource: Resource[Any] | None) -> Sequence[str]:
         """Return a resource's owners, except the one whose files are applied."""
@@ -75,8 +75,8 @@ class Ownership:
                 if name in found and found[name].id == id_ and handler.can_prune(found[name].stored)
             ]
             obsolete += [
-                Step(kind=kind, name=one.name, definition=None, before=one)
-                for one in handler.deletion_order(pruned)
+                Step(kind=kind, name=resource.name, definition=None, before=resource)
+                for resource in handler.deletion_order(pruned)
             ]
         return obsolete
 

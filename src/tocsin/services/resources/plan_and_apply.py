@@ -174,7 +174,7 @@ class Planner:
             refusals |= await find_breaking_steps(steps, self._handlers, drafted)
         if refusals or any(step.error for step in steps):
             refusals |= {
-                one: _ping_id_error() for one in steps if one.takes_ping_id and not one.error
+                step: _ping_id_error() for step in steps if step.takes_ping_id and not step.error
             }
         return refusals
 
@@ -221,7 +221,9 @@ class Planner:
             step.name
             for step in steps
             if step.kind == DocumentKind.CHANNEL
-            and any(one.field.startswith(("kind", "settings")) for one in step.differences)
+            and any(
+                difference.field.startswith(("kind", "settings")) for difference in step.differences
+            )
         }
         if reason := await draft.channels.with_scope(self._scope).find_delivery_gap(repaired):
             warnings.append(f"after this plan, alerts reach nobody: {reason}")

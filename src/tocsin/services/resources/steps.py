@@ -142,7 +142,11 @@ class Handler(ABC, Generic[T]):
     async def find(self, names: Collection[str]) -> Mapping[str, Resource[T]]:
         """Return the resources that have one of the names."""
         wanted = set(names)
-        return {one.name: one async for one in self.all() if one.name in wanted} if names else {}
+        return (
+            {resource.name: resource async for resource in self.all() if resource.name in wanted}
+            if names
+            else {}
+        )
 
     async def find_renamed(self, ids: Collection[str]) -> Mapping[str, str]:  # noqa: ARG002
         """Return the present name for each id that exists, if the kind can be renamed."""
@@ -206,4 +210,6 @@ class Handler(ABC, Generic[T]):
 
 def to_save(steps: Iterable[Step[T]]) -> list[tuple[Step[T], dict[str, Any]]]:
     """Return the steps that have a definition and no error, each with its definition."""
-    return [(one, one.definition) for one in steps if one.definition is not None and not one.error]
+    return [
+        (step, step.definition) for step in steps if step.definition is not None and not step.error
+    ]

@@ -86,7 +86,7 @@ class EnrolmentService(AuditedService[_Store]):
     async def all(self) -> list[EnrolmentToken]:
         """List the namespace's unexpired tokens, oldest first."""
         tokens = await self._load(self._scope.namespace)
-        return [one for one in tokens if one.expires_at > self._now()]
+        return [token for token in tokens if token.expires_at > self._now()]
 
     async def create(self, data: object) -> tuple[EnrolmentToken, str]:
         """Store a token, and return it with its secret. Expired tokens are deleted."""
@@ -101,12 +101,12 @@ class EnrolmentService(AuditedService[_Store]):
         require_right_to_allow(self._scope, granted)
         await require_format(self._store, "runner", granted)
         tokens = await self._load(self._scope.namespace)
-        expired = [one for one in tokens if one.expires_at <= now]
+        expired = [token for token in tokens if token.expires_at <= now]
         if len(tokens) - len(expired) >= MAX_TOKENS:
             message = f"the namespace has {MAX_TOKENS} enrolment tokens, which is the limit"
             raise CapacityExceeded(f"{message}; revoke some", limit="enrolment_tokens")
-        for one in expired:
-            await self._store.delete_document(_KIND, one.namespace, one.id)
+        for token in expired:
+            await self._store.delete_document(_KIND, token.namespace, token.id)
         secret = new_key_secret("enrol")[0]
         document = Document(
             kind=_KIND,
@@ -132,8 +132,8 @@ class EnrolmentService(AuditedService[_Store]):
     async def authenticate(self, secret: str) -> EnrolmentToken | None:
         """Return the unexpired token with this secret, from any namespace."""
         wanted = secret_hash(secret)
-        found = (one for one in await self._load(None) if one.hash == wanted)
-        return next((one for one in found if one.expires_at > self._now()), None)
+        found = (token for token in await self._load(None) if token.hash == wanted)
+        return next((token for token in found if token.expires_at > self._now()), None)
 
     async def enrol(
         self, token: EnrolmentToken, name: str, key: str, *, address: str | None
@@ -145,7 +145,7 @@ class EnrolmentService(AuditedService[_Store]):
         if not LABEL.fullmatch(name):
             raise InvalidInput.of("name", f"a name must {LABEL_RULE}; {other}", "pattern")
         runners = await self._store.list_runners(token.namespace)
-        if any(one.name == name for one in runners):
+        if any(runner.name == name for runner in runners):
             message = (
                 f"the runner {name} already exists; {other}, or if this host replaces it, pass "
                 f"the key from 'tocsin runners rotate {name}' as --token"
@@ -153,7 +153,7 @@ class EnrolmentService(AuditedService[_Store]):
             raise InvalidInput.of("name", message, "name_taken")
         # A name counts as a label, so it would give the host more than the token does.
         holders: list[Runner | EnrolmentToken] = [*runners, *await self._load(token.namespace)]
-        if any(name in one.labels for one in holders):
+        if any(name in holder.labels for holder in holders):
             raise InvalidInput.of("name", f"{name} is in use as a label; {other}", "name_taken")
         if await self._is_selected(token.namespace, name):
             message = (
@@ -171,8 +171,8 @@ class EnrolmentService(AuditedService[_Store]):
         query = JobQuery(namespace=namespace, runner=label, now=self._now())
         while True:
             page = await self._store.list_jobs(query)
-            targets = (wanted_command(one.job) for one in page.items)
-            if any(label in one.runner for one in targets if one):
+            targets = (wanted_command(view.job) for view in page.items)
+            if any(label in target.runner for target in targets if target):
                 return True
             if page.next is None:
                 return False

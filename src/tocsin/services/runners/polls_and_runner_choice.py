@@ -201,7 +201,9 @@ class RunnerPolls:
 
     def _search_delay(self, at: Millis, *, before: Millis) -> float:
         """Return by how many seconds to postpone a search, so that announced runs start first."""
-        ahead = (one.due_at - at for attempts in self._upcoming.values() for one in attempts)
+        ahead = (
+            attempt.due_at - at for attempts in self._upcoming.values() for attempt in attempts
+        )
         delays = (ms + QUIET_AFTER for ms in ahead if -QUIET_AFTER < ms <= before)
         return min(delays, default=0) / SECOND
 
@@ -313,8 +315,8 @@ class RunnerPolls:
         in_use = Counter(
             (name, run.attempt.job_id)
             for run in running
-            for name, one in progress_by_runner(run).items()
-            if one.running
+            for name, progress in progress_by_runner(run).items()
+            if progress.running
         )
         exclusive: dict[str, dict[str, DeferredRun]] = {}
         for run in (*running, *runs):
@@ -325,7 +327,7 @@ class RunnerPolls:
             if target is None or not (candidates := self._eligible_polls(ref, target, by_label)):
                 continue
             others = [
-                one for key, one in exclusive.get(job_id, {}).items() if key != run.execution.id
+                other for key, other in exclusive.get(job_id, {}).items() if key != run.execution.id
             ]
             able = [
                 poll

@@ -40,7 +40,7 @@ class RunnerPresence:
         """Return the runner as it describes itself; raises ``Conflict`` to a second instance."""
         now, instance = self._now(), instance_id(host)
         if admit_instance(runner, host, now) != runner.instances:
-            known = {one.instance for one in runner.instances.rivals}
+            known = {rival.instance for rival in runner.instances.rivals}
             runner = await self._store.admit_runner(runner.key_hash, host, now) or runner
             if instance not in (runner.instances.holder, *known):
                 log.warning("runner.refused", runner=runner.name, host=host.hostname)
@@ -51,7 +51,7 @@ class RunnerPresence:
                 "minute. If this host is a copy, register it as a runner of its own",
                 code="runner_in_use",
             )
-        contested = any(not one.is_clone for one in runner.instances.rivals)
+        contested = any(not rival.is_clone for rival in runner.instances.rivals)
         if contested or host != runner.host or runner.status(now) is not RunnerStatus.ONLINE:
             await self._store.mark_runner_seen(runner.key_hash, now, host=host)
         else:

@@ -218,7 +218,10 @@ class RunnerService(AuditedService[_Store]):
             for named in await self._store.list_runners(runner.namespace, name=label)
         ]
         if runner.allow_schedules:
-            pairs += [(runner, one) for one in await self._store.list_runners(runner.namespace)]
+            pairs += [
+                (runner, registered)
+                for registered in await self._store.list_runners(runner.namespace)
+            ]
         for named, other in pairs:
             if named.allow_schedules and named.name != other.name and named.name in other.labels:
                 raise InvalidInput.of(
@@ -239,7 +242,7 @@ class RunnerService(AuditedService[_Store]):
         def fields(runner: Runner | None) -> dict[str, Any] | None:
             if runner is None:
                 return None
-            shown = any(one.allow_schedules for one in (before, after) if one)
+            shown = any(runner.allow_schedules for runner in (before, after) if runner)
             allowed = {"allow_schedules": runner.allow_schedules} if shown else {}
             return {"labels": list(runner.labels), **allowed}
 

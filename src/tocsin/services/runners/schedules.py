@@ -65,7 +65,7 @@ class ScheduleReport:
         problems = [FieldProblem(field="", message=str(error))]
         if isinstance(error, InvalidInput):
             problems = list(error.problems)
-        self.errors += [(command, one) for one in problems][: MAX_ERRORS - len(self.errors)]
+        self.errors += [(command, problem) for problem in problems][: MAX_ERRORS - len(self.errors)]
 
 
 class ScheduleService:

@@ -127,12 +127,14 @@ class SearchService(ScopedService):
             return []
         found = [
             SearchHit(
-                kind=one.kind,
-                namespace=one.namespace,
-                name=one.name,
-                detail=next((str(one.data[key]) for key in _DETAILS if one.data.get(key)), ""),
+                kind=document.kind,
+                namespace=document.namespace,
+                name=document.name,
+                detail=next(
+                    (str(document.data[key]) for key in _DETAILS if document.data.get(key)), ""
+                ),
             )
-            for one in await self._store.list_documents(None, *_SMALL_KINDS)
+            for document in await self._store.list_documents(None, *_SMALL_KINDS)
         ]
         calendars = await self._store.index_documents(None, DocumentKind.CALENDAR, "description")
         found += [
@@ -140,15 +142,18 @@ class SearchService(ScopedService):
             for (namespace, name), text in calendars.items()
         ]
         found += [
-            SearchHit(kind=SECRET, namespace=one.namespace, name=one.name)
-            for one in await self._store.list_secrets()
-            if one.name != SIGNING
+            SearchHit(kind=SECRET, namespace=secret.namespace, name=secret.name)
+            for secret in await self._store.list_secrets()
+            if secret.name != SIGNING
         ]
         found += [
             SearchHit(
-                kind="runner", namespace=one.namespace, name=one.name, detail=", ".join(one.labels)
+                kind="runner",
+                namespace=runner.namespace,
+                name=runner.name,
+                detail=", ".join(runner.labels),
             )
-            for one in await self._store.list_runners(None)
+            for runner in await self._store.list_runners(None)
         ]
         if scope.grant.allows(Action.ADMIN):
             keys = await self._store.list_keys(

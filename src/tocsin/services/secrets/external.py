@@ -129,9 +129,11 @@ class ExternalSecrets:
 
     def track(self, sources: Mapping[SecretKey, SecretSource]) -> None:
         """Set which external secrets to refresh, keeping cached values whose source is the same."""
-        kept = {key: one for key, one in self.secrets.items() if one.source == sources.get(key)}
+        kept = {
+            key: secret for key, secret in self.secrets.items() if secret.source == sources.get(key)
+        }
         new = [ExternalSecret(key, sources[key], _now()) for key in sources if key not in kept]
-        self.secrets = kept | {one.key: one for one in new}
+        self.secrets = kept | {secret.key: secret for secret in new}
         self._locations = {}
         for secret in self.secrets.values():
             self._locations.setdefault(secret.location, []).append(secret)
@@ -148,9 +150,9 @@ class ExternalSecrets:
 
     async def ensure_loaded(self, keys: Iterable[SecretKey]) -> None:
         """Raise ``SecretUnavailable`` if one of the secrets is external and has no value."""
-        missing = [one for one in self._find(keys) if one.value is None]
-        reads = [(one, self._read_urgently(one)) for one in missing]
-        if first := [task for one, task in reads if one.latest is None]:
+        missing = [secret for secret in self._find(keys) if secret.value is None]
+        reads = [(secret, self._read_urgently(secret)) for secret in missing]
+        if first := [task for secret, task in reads if secret.latest is None]:
             await asyncio.wait(first, timeout=FIRST_READ_WAIT)
         for secret in missing:
             if secret.value is None:
@@ -165,7 +167,7 @@ class ExternalSecrets:
     async def wait_while_loading(self, keys: Sequence[SecretKey]) -> None:
         """Read secrets ahead of all others, until ``is_loading`` is false."""
         while loading := list(filter(_is_loading, self._find(keys))):
-            await asyncio.wait([self._read_urgently(one) for one in loading])
+            await asyncio.wait([self._read_urgently(secret) for secret in loading])
 
     def _find(self, keys: Iterable[SecretKey]) -> list[ExternalSecret]:
         return [self.secrets[key] for key in keys if key in self.secrets]
@@ -248,15 +250,15 @@ class ExternalSecrets:
             # A key may be rotated between the reads of its two halves. So changes take effect
             # together, after another round of reads has found nothing new.
             for _ in range(MAX_ROUNDS):
-                locations = [one for one in self._locations if one.group == group]
+                locations = [location for location in self._locations if location.group == group]
                 if not any(await asyncio.gather(*map(self._read_location, locations))):
                     break
-            secrets = [one for one in self.secrets.values() if one.location.group == group]
+            secrets = [secret for secret in self.secrets.values() if secret.location.group == group]
             for secret in secrets:
                 self._apply_latest(secret)
             if not self.rules:
                 return
-            if any(one.in_outage for one in secrets):
+            if any(secret.in_outage for secret in secrets):
                 delay = backoff = min(2 * backoff, self._refresh)
             else:
                 delay, backoff = self._refresh, MIN_READ_INTERVAL

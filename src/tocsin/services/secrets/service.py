@@ -195,12 +195,12 @@ class SecretService(AuditedService[_Store]):
         return Counter(user.reference.name for user in users)
 
     async def _find_document_using(self, namespace: str, name: str) -> Document | None:
-        for one in await self._store.list_documents(namespace, DocumentKind.CREDENTIAL):
-            if name in dict(Credential.from_json(one.data).secret_refs()).values():
-                return one
-        for one in await self._store.list_documents(namespace, DocumentKind.CHANNEL):
-            if name in ChannelSecrets(decrypted_settings(one, self._cipher)).names:
-                return one
+        for credential in await self._store.list_documents(namespace, DocumentKind.CREDENTIAL):
+            if name in dict(Credential.from_json(credential.data).secret_refs()).values():
+                return credential
+        for credential in await self._store.list_documents(namespace, DocumentKind.CHANNEL):
+            if name in ChannelSecrets(decrypted_settings(credential, self._cipher)).names:
+                return credential
         return None
 
     async def reencrypt_all(self) -> int:
@@ -368,7 +368,7 @@ class SecretService(AuditedService[_Store]):
         return None
 
     async def _require_capacity(self, namespace: str) -> None:
-        count = sum(one.namespace == namespace for one in await self._store.list_secrets())
+        count = sum(secret.namespace == namespace for secret in await self._store.list_secrets())
         if count > MAX_SECRETS:
             raise CapacityExceeded(
                 f"the namespace holds {MAX_SECRETS:,} secrets, which is the limit; delete one",

@@ -84,14 +84,14 @@ def read_entry(
         name: read_optional_duration(sent, name, 0, MAX_DURATION, problems) or 0
         for name in SCHEDULER_LIMITS
     }
-    warnings = [f"{each.field} {each.message}" for each in problems]
+    warnings = [f"{problem.field} {problem.message}" for problem in problems]
     warnings += [f"{name} cannot be set" for name in _RESERVED if own.pop(name, None) is not None]
     kept = {} if before is None else user_fields(before)
     # Users can supply a schedule that the adapter cannot translate.
     claimed = () if sent.get("problem") and "schedule" not in own else ("schedule",)
     if claimed:
         kept.pop("schedule", None)
-    user_tags = [each for each in kept.pop("tags", ()) if each != tag]
+    user_tags = [entry_tag for entry_tag in kept.pop("tags", ()) if entry_tag != tag]
     is_users = before is not None and before.origin is MonitorOrigin.PERSON
     overridden = own.keys() & kept.keys() if is_users else set()
     own = {name: value for name, value in own.items() if name not in overridden}
@@ -100,18 +100,22 @@ def read_entry(
     while spec is None:
         data = kept | own | {"name": monitor_name(source, key)}
         if isinstance(tags := own.get("tags", []), list):
-            data["tags"] = [tag, *tags, *(each for each in user_tags if each not in tags)]
+            data["tags"] = [
+                tag,
+                *tags,
+                *(entry_tag for entry_tag in user_tags if entry_tag not in tags),
+            ]
         try:
             spec = _read_spec(data, before, calendars, now)
         except InvalidInput as error:
-            warnings += [f"{each.field} {each.message}" for each in error.problems]
-            rejected = {each.field.partition(".")[0] for each in error.problems}
+            warnings += [f"{problem.field} {problem.message}" for problem in error.problems]
+            rejected = {problem.field.partition(".")[0] for problem in error.problems}
             # A user's field can be at fault only in combination with one of the source.
             dropped = (own.keys() & rejected) or (own.keys() - {"schedule"})
             if not dropped:
                 raise
             own = {name: value for name, value in own.items() if name not in dropped}
-    own_tags = (each for each in own.get("tags", ()) if not (is_users and each in user_tags))
+    own_tags = (tag for tag in own.get("tags", ()) if not (is_users and tag in user_tags))
     entry = SourceEntry(
         source=source,
         key=key[:MAX_KEY],

@@ -83,7 +83,9 @@ def _find_aliases(
     wanted: Mapping[str, EntryIn], stored: Comparison[MonitorWithState]
 ) -> dict[str, str]:
     """Map the names of the entries whose key has changed to those of their existing monitors."""
-    by_hash = {each.monitor.name.rpartition("-")[2]: each.monitor.name for each in stored.unlisted}
+    by_hash = {
+        current.monitor.name.rpartition("-")[2]: current.monitor.name for current in stored.unlisted
+    }
     return {
         name: by_hash.pop(former)
         for name, sent in wanted.items()

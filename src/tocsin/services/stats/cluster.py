@@ -34,7 +34,7 @@ class NodeLoad:
     waiting_results: int | None = None
 
 
-_LOAD_FIELDS = [one.name for one in fields(NodeLoad)]
+_LOAD_FIELDS = [field.name for field in fields(NodeLoad)]
 
 
 @dataclass(frozen=True, kw_only=True, slots=True)
@@ -116,9 +116,11 @@ class ClusterService:
         now, this = self._now(), self._incarnation()
         members = [_build_node_status(node, now=now, this=this) for node in nodes]
         alive = [member for member in members if member.held]
-        total = {name: sum(getattr(one.load, name) or 0 for one in alive) for name in _LOAD_FIELDS}
+        total = {
+            name: sum(getattr(node.load, name) or 0 for node in alive) for name in _LOAD_FIELDS
+        }
         seen = None if self.membership is None else self.membership.overview()
-        leading = [one for one in nodes if seen is not None and one.name == seen.leader]
+        leading = [node for node in nodes if seen is not None and node.name == seen.leader]
         return ClusterStatus(
             now=now,
             this_name=self._node_name,

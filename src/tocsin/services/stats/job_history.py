@@ -72,17 +72,17 @@ class JobHistoryService(ScopedService):
     async def _summarize_recent(self, job_id: str, count: int) -> RecentExecutions:
         query = ExecutionQuery(namespace=self._scope.namespace, job_id=job_id, limit=count)
         page = (await self._store.list_executions(query)).items
-        durations = [one.duration_ms for one in page if one.state.final]
-        deferred = [one for one in page if one.deferred]
+        durations = [execution.duration_ms for execution in page if execution.state.final]
+        deferred = [execution for execution in page if execution.deferred]
         described = await self._store.describe_executions(deferred) if deferred else {}
         return RecentExecutions(
             job_id=job_id,
             executions=page,
-            waiting={key for key, one in described.items() if one.waiting_for},
-            succeeded=sum(one.state is State.SUCCEEDED for one in page),
-            failed=sum(one.state is State.FAILED for one in page),
+            waiting={key for key, detail in described.items() if detail.waiting_for},
+            succeeded=sum(execution.state is State.SUCCEEDED for execution in page),
+            failed=sum(execution.state is State.FAILED for execution in page),
             missed=sum(map(count_missed, page)),
-            duration=percentiles([one for one in durations if one is not None]),
+            duration=percentiles([duration for duration in durations if duration is not None]),
         )
 
     async def history_limits(self, job_id: str) -> tuple[Millis, Millis]:
@@ -105,8 +105,8 @@ class JobHistoryService(ScopedService):
             limit=DAY_SAMPLE,
         )
         return [
-            CalendarDay(day=day, counts=dict(one.counts), more=one.more, failed=one.failed)
-            for day, one in zip(dates, samples, strict=True)
+            CalendarDay(day=day, counts=dict(sample.counts), more=sample.more, failed=sample.failed)
+            for day, sample in zip(dates, samples, strict=True)
         ]
 
 

@@ -117,7 +117,7 @@ class StatsService(ScopedService):
         start = floor_to_minute(now - HEALTH_WINDOW)
         recent = [counters for minute, counters in stats.minutes if minute >= start]
         rate = self._failure_rate(
-            sum(one.succeeded for one in recent), sum(one.failed for one in recent)
+            sum(minute.succeeded for minute in recent), sum(minute.failed for minute in recent)
         )
         return Overview(stats=stats, since=since, until=now, recent=rate)
 
@@ -176,7 +176,9 @@ class StatsService(ScopedService):
             for execution in page.items:
                 counts[execution.state] += execution.skipped_count or 1
                 missed += count_missed(execution)
-                attempt_durations += (one.duration_ms for one in execution.attempts if one.started)
+                attempt_durations += (
+                    attempt.duration_ms for attempt in execution.attempts if attempt.started
+                )
                 oldest = min(oldest, execution.fire_time)
                 delay = lateness(execution)
                 if delay is not None:

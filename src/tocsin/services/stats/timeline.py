@@ -154,7 +154,7 @@ class TimelineService(ScopedService):
             until=until,
             now=now,
             step=step,
-            past=sorted(past.steps.items(), key=lambda one: one[0]),
+            past=sorted(past.steps.items(), key=lambda pair: pair[0]),
             ahead=sorted(ahead.items()),
             fires=fires,
             complete_since=past.complete_since,
@@ -190,9 +190,9 @@ class TimelineService(ScopedService):
         counted, reach = 0, since
         while True:
             page = await self._store.list_executions(query)
-            for one in page.items:
-                start = since + (one.fire_time - since) // step * step
-                steps.setdefault(start, ExecutionCounters()).add(one)
+            for execution in page.items:
+                start = since + (execution.fire_time - since) // step * step
+                steps.setdefault(start, ExecutionCounters()).add(execution)
             counted += len(page.items)
             if page.next is None:
                 break

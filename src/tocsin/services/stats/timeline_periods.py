@@ -55,7 +55,7 @@ class TimelinePeriodService(ScopedService):
         changes = await self._store.list_transitions(
             monitor.id, limit=MAX_PAUSE_EVENTS, before=None
         )
-        paused = list(monitor_pause_periods([one for _, one in changes]))
+        paused = list(monitor_pause_periods([transition for _, transition in changes]))
         return await self._add_outages_and_silences(paused, since, until, monitor)
 
     async def _add_outages_and_silences(
@@ -67,14 +67,15 @@ class TimelinePeriodService(ScopedService):
     ) -> Sequence[TimelinePeriod]:
         spec = of.spec if isinstance(of, Monitor) else None
         found = [
-            TimelinePeriod(kind=BandKind.OUTAGE, since=one.start, until=one.end)
-            for one in await self._store.outages(since)
-            if one.exceeds_threshold(spec)
+            TimelinePeriod(kind=BandKind.OUTAGE, since=outage.start, until=outage.end)
+            for outage in await self._store.outages(since)
+            if outage.exceeds_threshold(spec)
         ]
         found += paused
         found += await self._list_silence_periods(since, min(until, self._now()), of)
         return sorted(
-            (one for one in found if one.overlaps(since, until)), key=lambda one: one.since
+            (period for period in found if period.overlaps(since, until)),
+            key=lambda period: period.since,
         )[-MAX_PERIODS:]
 
     async def _list_pause_periods(self, until: Millis, job: Job | None) -> Sequence[TimelinePeriod]:
@@ -87,7 +88,7 @@ class TimelinePeriodService(ScopedService):
         jobs = await self._store.resolve_jobs(self._scope.namespace, list(ids))
         return list(
             job_pause_periods(
-                noted, {key: one for key, one in jobs.items() if self._scope.can_see(one)}
+                noted, {key: job for key, job in jobs.items() if self._scope.can_see(job)}
             )
         )
 

@@ -86,9 +86,9 @@ async def read_timeline_rows(
             list(ran), since=axis.since, until=end, state=State.FAILED
         )
     found = ran | await _upcoming_job_ids(scheduled, axis)
-    order = sorted(found, key=lambda one: (one not in failed, jobs[one].name, one))
+    order = sorted(found, key=lambda job_id: (job_id not in failed, jobs[job_id].name, job_id))
     shown = order[:limit]
-    past = await _past_spans(store, [one for one in shown if one in ran], axis, end)
+    past = await _past_spans(store, [job_id for job_id in shown if job_id in ran], axis, end)
     deleted = await store.find_deleted_successes(shown, axis.since)
     lanes = []
     with_timer = {job.id for job, fire_at in scheduled.jobs if fire_at is not None}
@@ -143,9 +143,11 @@ async def _past_spans(
     others: dict[State, _Counts] = {}
     for state in _OTHERS:
         having = await store.jobs_with_executions(job_ids, since=axis.since, until=end, state=state)
-        others[state] = await counter.count([one for one in job_ids if one in having], state)
+        others[state] = await counter.count(
+            [job_id for job_id in job_ids if job_id in having], state
+        )
     steps: dict[str, list[Span]] = {}
-    for (job_id, start), (total, more) in sorted(totals.items(), key=lambda one: one[0]):
+    for (job_id, start), (total, more) in sorted(totals.items(), key=lambda pair: pair[0]):
         of_step = {
             state: counts[job_id, start]
             for state, counts in others.items()
@@ -199,7 +201,7 @@ class _ExecutionCounter:
             if most <= INITIAL_STEP_LIMIT:
                 break
             again = await self._query_counts([job_id], most, state)
-            self._left -= sum(one.count for one, _ in again.values())
+            self._left -= sum(bucket.count for bucket, _ in again.values())
             found |= again
         return found
 
@@ -211,4 +213,4 @@ class _ExecutionCounter:
         counts = await self._store.count_by_bucket(
             job_ids, self._starts, until=self._until, limit=most, state=state
         )
-        return {(one.job_id, one.start): (one, one.count >= most) for one in counts}
+        return {(count.job_id, count.start): (count, count.count >= most) for count in counts}

@@ -54,7 +54,11 @@ def _build_environment(options: Mapping[str, str]) -> dict[str, str]:
     paths["PYTHONPATH"] = os.pathsep.join(sys.path)
     return {
         **os.environ,
-        **{name: options[one] for one, name in _OPTION_VARIABLES.items() if options.get(one)},
+        **{
+            name: options[option]
+            for option, name in _OPTION_VARIABLES.items()
+            if options.get(option)
+        },
         **{
             name: os.pathsep.join(map(os.path.abspath, value.split(os.pathsep)))
             for name, value in paths.items()

@@ -325,7 +325,9 @@ def _original_environment() -> dict[bytes, bytes]:
     if environment.get(b"LC_CTYPE") in {b"C.UTF-8", b"C.utf8", b"UTF-8"}:
         try:
             with open("/proc/self/environ", "rb") as file:  # noqa: PTH123  # pathlib takes longer
-                if not any(one.startswith(b"LC_CTYPE=") for one in file.read().split(b"\0")):
+                if not any(
+                    variable.startswith(b"LC_CTYPE=") for variable in file.read().split(b"\0")
+                ):
                     del environment[b"LC_CTYPE"]
         except OSError:
             pass  # not Linux

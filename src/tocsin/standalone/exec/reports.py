@@ -97,7 +97,7 @@ class RunReporter:
 
         ``start_sender`` starts to retry them in the background, and returns whether it did.
         """
-        unsent = [one for one in self._queue.copy() if one[1]["status"] != "heartbeat"]
+        unsent = [item for item in self._queue.copy() if item[1]["status"] != "heartbeat"]
         if not unsent:
             return None if self._rejection is None else f"{self._monitor}: {self._rejection}"
         reason = self._last_error or f"{self._server.address} does not respond in time"

@@ -47,7 +47,8 @@ def check_files(files: ConfigFiles, find_settings: Callable[[], ConnectionSettin
             print(f"{name} has no schedule, so these have no effect: {', '.join(command.job)}")
     for variable in files.config.secret_env:
         if not any(
-            variable in one.env or one.allows_variable(variable) for one in commands.values()
+            variable in command.env or command.allows_variable(variable)
+            for command in commands.values()
         ):
             print(f"secret_env: no command has the variable {variable}")
     for path in files.ignored():
@@ -119,6 +120,6 @@ def _check_paths(spec: ProcessSpec) -> None:
         raise NotStarted(f"this host has no directory {spec.directory}")
     program, search_path = spec.argv[0], spec.env["PATH"]
     folders = [""] if "/" in program else search_path.split(":")
-    if not any(os.access(Path(spec.directory, one, program), os.X_OK) for one in folders):
+    if not any(os.access(Path(spec.directory, folder, program), os.X_OK) for folder in folders):
         where = "" if "/" in program else f" in PATH={search_path}"
         raise NotStarted(f"there is no executable file {program}{where}")

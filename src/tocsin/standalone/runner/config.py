@@ -73,7 +73,7 @@ class Command(NamedTuple):
 
     def allows_variable(self, name: str) -> bool:
         """Return whether a job may set a variable."""
-        return "=" not in name and any(fnmatchcase(name, one) for one in self.allow_env)
+        return "=" not in name and any(fnmatchcase(name, pattern) for pattern in self.allow_env)
 
 
 class Config(NamedTuple):

@@ -56,7 +56,7 @@ class ConfigFiles:
     def ignored(self) -> list[str]:
         """List the files in ``runner.d`` that are not read, such as an editor's backups."""
         with suppress(OSError):
-            return sorted(str(one) for one in self.directory.iterdir() if not _is_read(one.name))
+            return sorted(str(path) for path in self.directory.iterdir() if not _is_read(path.name))
         return []
 
     def restore(self, state_directory: Path) -> None:
@@ -129,9 +129,9 @@ class ConfigFiles:
         changed, self._accepted, self.errors = files != self._accepted, files, errors
         configs = [file.config for file in files.values()]
         self.config = Config(
-            tuple(server for one in configs for server in one.servers),
-            {name: command for one in configs for name, command in one.commands.items()},
-            tuple(name for one in configs for name in one.secret_env),
+            tuple(server for config in configs for server in config.servers),
+            {name: command for config in configs for name, command in config.commands.items()},
+            tuple(name for config in configs for name in config.secret_env),
         )
         if changed:
             self._save_copy()
@@ -147,9 +147,9 @@ class ConfigFiles:
                 json.dump({name: kept.dump() for name, kept in self._accepted.items()}, file)
             unfinished.replace(path)
         except OSError:
-            for one in (path, unfinished):  # an older copy could bring back a removed command
+            for copy in (path, unfinished):  # an older copy could bring back a removed command
                 with suppress(OSError):
-                    one.unlink()
+                    copy.unlink()
 
 
 def _parse_file(text: str, previous: _File | None) -> _File:

@@ -127,7 +127,9 @@ class Runner:
         self._connected, self._admitted, self._last_error = True, True, None
         self._clock_offset = measure_offset(self._clock_offset, sent_at, response)
         offers, upcoming = (
-            [one for one in response.get(name) or () if _RUN_ID.fullmatch(str(one))][:capacity]
+            [run_id for run_id in response.get(name) or () if _RUN_ID.fullmatch(str(run_id))][
+                :capacity
+            ]
             for name in ("offers", "upcoming")
         )
         granted = (offers or upcoming) and self._accept_runs(
@@ -140,7 +142,7 @@ class Runner:
 
     def _confirm_run(self, run_id: str, claim: str) -> None:
         """Report the end of a run that the server takes to be running here, unless it is."""
-        entry = next((one for one in self._entries.values() if one.claim == claim), None)
+        entry = next((entry for entry in self._entries.values() if entry.claim == claim), None)
         if (entry and entry.slot in self._active) or not _RUN_ID.fullmatch(run_id):
             return
         result = (entry and entry.details) or _NO_RECORD
@@ -174,7 +176,7 @@ class Runner:
     def _record_claim(self, run_id: str) -> Entry | None:
         """Write a journal entry for an offered run; return ``None`` if it is already running."""
         entries = self._entries
-        entry = next((one for one in entries.values() if one.run_id == run_id), None)
+        entry = next((entry for entry in entries.values() if entry.run_id == run_id), None)
         if entry and entry.slot in self._active:
             self._reclaim_run(entry.slot)
             return None
@@ -183,7 +185,7 @@ class Runner:
         else:
             free = (slot for slot in range(SLOTS) if slot not in self._active)
             oldest = min(free, key=lambda slot: entries[slot].sequence if slot in entries else 0)
-            sequence = max((one.sequence for one in entries.values()), default=0) + 1
+            sequence = max((entry.sequence for entry in entries.values()), default=0) + 1
             slot = entry.slot if entry else oldest
             entry = Entry(slot, sequence, run_id, os.urandom(16).hex(), self._journal.boot_id)
         self._journal.write(entry)

@@ -31,7 +31,7 @@ class Masker:
         values = {secret.encode(errors="replace").strip() for secret in secrets}
         # Programs often print a key or certificate line by line, with a prefix.
         lines = {line.strip() for value in values for line in value.splitlines()}
-        lines = {one for one in lines if len(one) >= _MIN_SECRET_LINE}
+        lines = {line for line in lines if len(line) >= _MIN_SECRET_LINE}
         forms = {form.encode() for value in values for form in encoded_forms(value.decode())}
         self._secrets = (forms | lines) - {b""}
         self._pending = b""

@@ -188,7 +188,7 @@ def signal_descendants(*numbers: int) -> list[Process]:
     living = _with_descendants(table, {own})
     # A process that keeps forking and exiting outruns the scan, but not a signal to its group.
     children = [process for process, status in table.items() if status.parent == own]
-    for group in dict.fromkeys(table[one].group for one in living + children):
+    for group in dict.fromkeys(table[process].group for process in living + children):
         if group != own:
             with suppress(ProcessLookupError, PermissionError):
                 for number in numbers:
@@ -212,7 +212,9 @@ def find_orphans(run_id: str, known: Collection[Process]) -> list[Process]:
             if process in known or marker in environment.read_bytes().split(b"\0"):
                 roots[process.pid] = status.session
     # A session that another program leads, such as atd, is not the run's.
-    foreign = {one.pid for one, status in table.items() if not status.is_zombie} - roots.keys()
+    foreign = {
+        process.pid for process, status in table.items() if not status.is_zombie
+    } - roots.keys()
     sessions = set(roots.values()) - foreign - {0}
     members = {process.pid for process, status in table.items() if status.session in sessions}
     return _with_descendants(table, members | roots.keys())
@@ -239,7 +241,9 @@ def _with_descendants(table: dict[Process, _ProcessStat], roots: set[int]) -> li
         found.add(pid := pending.pop())
         pending += children.pop(pid, ())
     found.discard(os.getpid())
-    parents = {one.pid: status.parent for one, status in table.items() if one.pid in found}
+    parents = {
+        process.pid: status.parent for process, status in table.items() if process.pid in found
+    }
 
     def depth(process: Process) -> int:
         pid, steps = process.pid, 0
@@ -247,7 +251,11 @@ def _with_descendants(table: dict[Process, _ProcessStat], roots: set[int]) -> li
             pid, steps = parents[pid], steps + 1
         return steps
 
-    living = (one for one, status in table.items() if one.pid in found and not status.is_zombie)
+    living = (
+        process
+        for process, status in table.items()
+        if process.pid in found and not status.is_zombie
+    )
     return sorted(living, key=depth)
 
 

@@ -148,7 +148,7 @@ class Setup:
             status, runner = call_any_node(servers, "enrol", token, body)
             if status != 200:
                 self._installer.path(pending).unlink()
-                errors = [one["message"] for one in runner.get("errors", ())]
+                errors = [error["message"] for error in runner.get("errors", ())]
                 raise Failed("; ".join(errors) or runner.get("detail") or f"status {status}")
         if name not in {None, runner["name"]}:
             raise Failed(

@@ -37,7 +37,7 @@ class NonAsciiArray(str):
 
 def unnest_sql(types: Sequence[str]) -> str:
     """Return SQL that turns one array parameter for each type into rows."""
-    return "unnest(" + ", ".join(f"%s::{one}[]" for one in types) + ")"
+    return "unnest(" + ", ".join(f"%s::{sql_type}[]" for sql_type in types) + ")"
 
 
 def column_types(table: Table, names: Sequence[str] | None = None) -> list[str]:
@@ -45,7 +45,7 @@ def column_types(table: Table, names: Sequence[str] | None = None) -> list[str]:
     columns = [table.columns[name] for name in names or table.columns.keys()]
     # SQLAlchemy gives this class no types.
     dialect: Dialect = PGDialect()  # type: ignore[no-untyped-call]
-    return [str(one.type.compile(dialect=dialect)).split()[0].lower() for one in columns]
+    return [str(column.type.compile(dialect=dialect)).split()[0].lower() for column in columns]
 
 
 def array_literal(values: Iterable[Any]) -> str:
@@ -147,7 +147,9 @@ def _send_arrays(
 def _fill_in_rows(write: BatchWrite, *, is_single: bool) -> str:
     types = column_types(write.table, write.names)
     if is_single:
-        return write.sql.format(rows=f"VALUES ({', '.join(f'%s::{one}' for one in types)})")
+        return write.sql.format(
+            rows=f"VALUES ({', '.join(f'%s::{sql_type}' for sql_type in types)})"
+        )
     names = ", ".join(f"column{place + 1}" for place in range(len(types)))
     sql = write.sql.format(rows=f"SELECT * FROM {unnest_sql(types)} AS given ({names})")  # noqa: S608  # from the schema
     # Otherwise, with stale statistics, the join may read a whole index.
@@ -181,6 +183,6 @@ def _compile_has_name(element: HasName, compiler: SQLCompiler, **options: Any) -
 
 @compiles(InIdList, "postgresql")
 def _compile_in_id_list(element: InIdList, compiler: SQLCompiler, **options: Any) -> str:
-    column, ids = (compiler.process(one, **options) for one in element.clauses)
+    column, ids = (compiler.process(clause, **options) for clause in element.clauses)
     # The subquery parses the array once, not for each row.
     return f"{column} = ANY ((SELECT CAST('{{' || {ids} || '}}' AS uuid[]))::uuid[])"

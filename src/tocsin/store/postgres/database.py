@@ -330,7 +330,7 @@ class PostgresDatabase:
     def _take_idle_connection(self, urgent: bool) -> Connection | None:
         while True:
             with self._lock:
-                shared = (one for one in reversed(self._idle) if one is not self._reserved)
+                shared = (idle for idle in reversed(self._idle) if idle is not self._reserved)
                 own = urgent and self._reserved in self._idle
                 if (idle := self._reserved if own else next(shared, None)) is None:
                     return None

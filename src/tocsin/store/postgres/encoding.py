@@ -31,9 +31,9 @@ def escape_missing_characters(driver: BaseConnection[Any]) -> None:
                 return super().dump(obj)
             backslash = "\\\\" if isinstance(obj, NonAsciiArray) else "\\"
             escapes = {
-                ord(one): json.dumps(one)[1:-1].replace("\\", backslash)
-                for one in set(obj)
-                if not one.encode(codec, "ignore")
+                ord(character): json.dumps(character)[1:-1].replace("\\", backslash)
+                for character in set(obj)
+                if not character.encode(codec, "ignore")
             }
             obj.encode()  # Rejects lone surrogates.
             return super().dump(obj.translate(escapes))

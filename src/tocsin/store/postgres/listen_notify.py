@@ -109,7 +109,9 @@ class PostgresNotifications:
             try:
                 async with await self._connect() as conn:
                     # Handles notifications that arrive before the response to LISTEN.
-                    conn.add_notify_handler(lambda one: self.receive(one.payload.encode()))
+                    conn.add_notify_handler(
+                        lambda notification: self.receive(notification.payload.encode())
+                    )
                     await _execute(conn, f"SET tcp_user_timeout = {LISTENER_TIMEOUT}")
                     await _execute(conn, f"LISTEN {self._channel}")
                     if not first:

@@ -260,7 +260,8 @@ def _store_results_sql(assignments: str, names: Sequence[str]) -> str:
     ten rows per batch, and picks a quadratic join if it expects fewer matching executions.
     """
     arrays = [
-        f"%s::{one}[]" for one in (*column_types(executions, names), "text", "integer", "integer")
+        f"%s::{sql_type}[]"
+        for sql_type in (*column_types(executions, names), "text", "integer", "integer")
     ]
     arrays[names.index("attempts")] = JSON_LINES
     return f"""

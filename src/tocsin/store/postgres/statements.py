@@ -320,27 +320,27 @@ class PostgresStatements(PostgresReportStatements):
         row_of = ExecutionUpdate.success_row if plain else ExecutionUpdate.row
 
         def encode() -> list[str]:
-            rows = [row_of(results[positions[one]]) for one in ids]
+            rows = [row_of(results[positions[run_id]]) for run_id in ids]
             return column_arrays(rows, json_at=_ATTEMPTS) if rows else []
 
         try:
             batch = encode()
         except _BAD_ROW:
-            for one in ids:
-                result = results[positions[one]]
+            for run_id in ids:
+                result = results[positions[run_id]]
                 try:
                     column_arrays([row_of(result)])
                 except _BAD_ROW:
-                    log.exception("result.rejected", execution_id=one, job=result.after.job_name)
-                    outcomes[positions.pop(one)] = WriteOutcome.INVALID
+                    log.exception("result.rejected", execution_id=run_id, job=result.after.job_name)
+                    outcomes[positions.pop(run_id)] = WriteOutcome.INVALID
             ids = sorted(positions)
             batch = encode()
         if ids:
             statement = STORE_SUCCESSES if plain else STORE_RESULTS
             parameters = (*batch, array_literal(ids), len(ids))
             (stored,) = _fetch_single_row(raw_connection(conn).execute(statement, parameters))
-            for one in ids if stored is None else stored:
-                outcomes[positions[one]] = WriteOutcome.STORED
+            for run_id in ids if stored is None else stored:
+                outcomes[positions[run_id]] = WriteOutcome.STORED
         return outcomes
 
     def read_minute_counts(self, conn: Connection, minute: Millis, node: str) -> str | None:

@@ -11,18 +11,18 @@ MAX_SUCCESSOR_LAG_MS = 1_000
 
 def usable_replicas(copies: Sequence[ReplicaInfo]) -> list[ReplicaInfo]:
     """Return the reachable, intact replicas."""
-    return [one for one in copies if one.usable]
+    return [copy for copy in copies if copy.usable]
 
 
 def leader_candidates(copies: Sequence[ReplicaInfo], own: str) -> list[ReplicaInfo]:
     """Return the other replicas that could lead now."""
     return [
-        one
-        for one in usable_replicas(copies)
-        if one.address != own
-        and not one.problem
-        and not one.stopping
-        and one.lag_ms < MAX_SUCCESSOR_LAG_MS
+        replica
+        for replica in usable_replicas(copies)
+        if replica.address != own
+        and not replica.problem
+        and not replica.stopping
+        and replica.lag_ms < MAX_SUCCESSOR_LAG_MS
     ]
 
 
@@ -31,16 +31,16 @@ def has_diverged(own: ReplicaInfo, copies: Sequence[ReplicaInfo]) -> bool:
 
     If no hash has a majority, the leader's hash is the reference.
     """
-    replicas = [own, *(one for one in copies if one.address != own.address)]
-    hashed = [one for one in replicas if one.checked == own.checked and one.digest]
+    replicas = [own, *(copy for copy in copies if copy.address != own.address)]
+    hashed = [replica for replica in replicas if replica.checked == own.checked and replica.digest]
     if own not in hashed:
         return False
-    most_common, count = Counter(one.digest for one in hashed).most_common(1)[0]
+    most_common, count = Counter(replica.digest for replica in hashed).most_common(1)[0]
     if 2 * count > len(replicas):
         return most_common != own.digest
-    if own.role == "leader" or any(one not in hashed for one in usable_replicas(replicas)):
+    if own.role == "leader" or any(replica not in hashed for replica in usable_replicas(replicas)):
         return False
-    return any(one.role == "leader" and one.digest != own.digest for one in hashed)
+    return any(replica.role == "leader" and replica.digest != own.digest for replica in hashed)
 
 
 def safe_trim_position(copies: Sequence[ReplicaInfo], *, crowded: bool) -> int:
@@ -52,13 +52,14 @@ def safe_trim_position(copies: Sequence[ReplicaInfo], *, crowded: bool) -> int:
     """
     if crowded:
         return _majority_position(
-            [one for one in usable_replicas(copies) if not one.problem] or usable_replicas(copies)
+            [replica for replica in usable_replicas(copies) if not replica.problem]
+            or usable_replicas(copies)
         )
     return min(
-        [_majority_position(copies), *(one.position for one in copies if one.role != "silent")]
+        [_majority_position(copies), *(copy.position for copy in copies if copy.role != "silent")]
     )
 
 
 def _majority_position(copies: Sequence[ReplicaInfo]) -> int:
-    positions = sorted((one.position for one in copies), reverse=True)
+    positions = sorted((copy.position for copy in copies), reverse=True)
     return positions[len(positions) // 2] if positions else 0

@@ -52,8 +52,8 @@ class FollowerLoop:
         queue: asyncio.Queue[LogRecord] = asyncio.Queue(READ_AHEAD_CHUNKS)
 
         async def read_ahead() -> None:
-            async for one in read_log(self.consensus, copy.position):
-                await queue.put(one)
+            async for records in read_log(self.consensus, copy.position):
+                await queue.put(records)
                 status.notify_waiters()
 
         reading = asyncio.create_task(read_ahead(), name="log")

@@ -242,7 +242,7 @@ class Replica:
                 )
             self.readers.open()
         self._has_joined, status.last_error = True, None
-        self._tasks += [asyncio.create_task(one.run()) for one in (roster, status)]
+        self._tasks += [asyncio.create_task(component.run()) for component in (roster, status)]
         status.notify_waiters()
 
     def _mark_unusable(self, reason: str) -> None:
@@ -260,9 +260,11 @@ class Replica:
         def sources() -> list[str]:
             # A leader's problem lasts until its next commit, and its copy may be the only one.
             usable = usable_replicas(self.roster.replicas())
-            others = [one for one in usable if one.role == "leader" or not one.problem]
-            others.sort(key=lambda one: (one.role != "leader", -one.position))
-            return [one.address for one in others if one.address != self._own.address]
+            others = [
+                replica for replica in usable if replica.role == "leader" or not replica.problem
+            ]
+            others.sort(key=lambda replica: (replica.role != "leader", -replica.position))
+            return [replica.address for replica in others if replica.address != self._own.address]
 
         if copy.cluster and not copy.rejected:
             with suppress(StoreError):  # A damaged file may be unwritable.

@@ -129,7 +129,9 @@ class ReplicaFile:
             migrations.upgrade(conn, str(self.path))
             _backfill_column_defaults(raw_connection(conn))
             raw_connection(conn).set_trace_callback(None)
-        changing = [one for one in ran if one.lstrip().upper().startswith(_WRITE_KEYWORDS)]
+        changing = [
+            statement for statement in ran if statement.lstrip().upper().startswith(_WRITE_KEYWORDS)
+        ]
         return LogEntry(
             kind=EntryKind.SCHEMA, schema=self.schema, body=json.dumps(changing).encode()
         ).pack()
@@ -154,7 +156,7 @@ class ReplicaFile:
 
         Returns whether such a request was reached.
         """
-        new = [one for one in records if one.data and one.revision > self.position]
+        new = [record for record in records if record.data and record.revision > self.position]
         if not new:
             return False
         try:

@@ -60,7 +60,9 @@ def encode_record(record: R) -> bytes:
 def _decode_record(kind: type[R], data: bytes) -> R:
     decoded = json.loads(data or b"{}")
     # Ignore fields added by newer versions.
-    return kind(**{one.name: decoded[one.name] for one in fields(kind) if one.name in decoded})
+    return kind(
+        **{field.name: decoded[field.name] for field in fields(kind) if field.name in decoded}
+    )
 
 
 class Roster:
@@ -149,5 +151,5 @@ class Roster:
             copy
             if (age := self.age(key)) < silent
             else replace(copy, role="silent", lag_ms=copy.lag_ms + round(1_000 * age), problem="")
-            for key, copy in sorted(self._replicas.items(), key=lambda one: one[1].name)
+            for key, copy in sorted(self._replicas.items(), key=lambda pair: pair[1].name)
         ]

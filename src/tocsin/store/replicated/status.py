@@ -103,14 +103,14 @@ class ReplicaStatus:
     ) -> bool:
         """Wait up to ``timeout`` seconds for a condition; return whether it is true."""
         if not condition():
-            one = condition, asyncio.get_running_loop().create_future()
-            self._waiting.append(one)
+            waiter = condition, asyncio.get_running_loop().create_future()
+            self._waiting.append(waiter)
             try:
                 with suppress(TimeoutError):
                     async with asyncio.timeout(timeout):
-                        await one[1]
+                        await waiter[1]
             finally:
-                self._waiting.remove(one)
+                self._waiting.remove(waiter)
         return bool(condition())
 
     async def wait_for_position(self, position: int, timeout: float) -> bool:
@@ -161,7 +161,7 @@ class ReplicaStatus:
     def newest_schema(self) -> str:
         """The newest schema revision supported by any other node that could become leader."""
         others = leader_candidates(self.roster.replicas(), self.options.address)
-        return max((one.knows for one in others), default="")
+        return max((replica.knows for replica in others), default="")
 
     @property
     def healthy_successors(self) -> list[ReplicaInfo]:

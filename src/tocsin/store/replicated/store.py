@@ -190,7 +190,10 @@ class ReplicatedStore(SqlStore):
         return await self._run_on_leader(
             partial(super().defer_attempts, incarnation, attempts, requests),
             "hand_over",
-            lambda: [incarnation, [(encode_attempt(one), version) for one, version in attempts]],
+            lambda: [
+                incarnation,
+                [(encode_attempt(attempt), version) for attempt, version in attempts],
+            ],
             lambda rows: HandOverResult(
                 executions=[row and _decode_execution(row) for row in rows]
             ),
@@ -282,7 +285,7 @@ class ReplicatedStore(SqlStore):
                 )
                 return [list(map(execution_row, done.stored)), list(done.rejected)]
             case "hand_over":
-                attempts = [(decode_attempt(one), version) for one, version in params[1]]
+                attempts = [(decode_attempt(attempt), version) for attempt, version in params[1]]
                 stored = await super().defer_attempts(params[0], attempts)
                 return [execution and execution_row(execution) for execution in stored.executions]
             case "record_response":

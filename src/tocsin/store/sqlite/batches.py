@@ -106,7 +106,7 @@ def _compile_json_field(element: JsonField, compiler: SQLCompiler, **options: An
 
 @compiles(InIdList, "sqlite")
 def _compile_in_id_list(element: InIdList, compiler: SQLCompiler, **options: Any) -> str:
-    column, ids = (compiler.process(one, **options) for one in element.clauses)
+    column, ids = (compiler.process(clause, **options) for clause in element.clauses)
     # SQLite has no arrays.
     return f"{column} IN (SELECT value FROM json_each('[' || {ids} || ']'))"  # noqa: S608
 

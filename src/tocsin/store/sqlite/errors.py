@@ -88,11 +88,13 @@ def _permission_hint(path: str) -> str:
     if not folder.is_dir():
         return f"there is no directory {folder}"
     files = [file.with_name(file.name + end) for end in ("", "-wal", "-shm")]
-    unwritable = [one for one in (folder, *files) if one.exists() and not os.access(one, os.W_OK)]
+    unwritable = [
+        file for file in (folder, *files) if file.exists() and not os.access(file, os.W_OK)
+    ]
     if not unwritable or os.statvfs(folder).f_flag & os.ST_RDONLY:
         return "check that this user may write to both the file and the directory"
     user = os.getuid()
-    others = [one for one in unwritable if one.stat().st_uid != user]
+    others = [file for file in unwritable if file.stat().st_uid != user]
     paths = shlex.join(map(str, others or unwritable))
     if not others:
         return f"user {user} may not write there; run: chmod u+w {paths}"

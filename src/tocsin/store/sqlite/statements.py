@@ -234,7 +234,10 @@ class SqliteStatements(SqliteReportStatements):
             return set()
         ids = [execution.id for execution in executions]
         existed = {
-            one for (one,) in driver.execute(OLDER_EXECUTIONS, (_encode_json_array(ids), newest))
+            execution_id
+            for (execution_id,) in driver.execute(
+                OLDER_EXECUTIONS, (_encode_json_array(ids), newest)
+            )
         }
         return existed | duplicate_ids(ids)
 

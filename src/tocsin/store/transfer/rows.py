@@ -74,8 +74,10 @@ def _copy_table(
     new: Connection,
 ) -> int:
     columns = ", ".join(
-        f'CAST("{one.name}" AS INTEGER)' if isinstance(one.type, Boolean) else f'"{one.name}"'
-        for one in table.columns
+        f'CAST("{column.name}" AS INTEGER)'
+        if isinstance(column.type, Boolean)
+        else f'"{column.name}"'
+        for column in table.columns
     )
     query = f"SELECT {columns} FROM {table.name}"  # noqa: S608
     sent, found = _RowChecksum(), _RowChecksum()
@@ -98,8 +100,8 @@ def _copy_table(
 def _require_nodes_stopped(source: TransferEndpoint, conn: Connection) -> None:
     running = conn.execute(select(nodes).where(nodes.c.lease_until > source.now(conn))).all()
     if running:
-        names = ", ".join(sorted({one.name for one in running}))
-        until = format_instant(max(one.lease_until for one in running))
+        names = ", ".join(sorted({node.name for node in running}))
+        until = format_instant(max(node.lease_until for node in running))
         raise Conflict(
             f"nodes still run on {source.name} ({names}), and the jobs would run twice; stop "
             f"them, or if they were killed wait until their leases end at {until}"

@@ -25,7 +25,9 @@ class TracedNotifier:
                 "tocsin.namespace": namespace,
                 "tocsin.channel": channel,
                 "tocsin.notification.type": notice.notification_type.value,
-                "tocsin.incidents": [one.number for one in notice.digest or [notice.incident]],
+                "tocsin.incidents": [
+                    incident.number for incident in notice.digest or [notice.incident]
+                ],
             },
         )
         # It stays bound: each message has its own task, which logs the result after this returns.

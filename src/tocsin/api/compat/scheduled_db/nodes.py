@@ -41,10 +41,10 @@ def cluster_json(cluster: ClusterStatus, jobs: int) -> dict[str, Json]:
 
 def is_member(cluster: ClusterStatus, node_id: str, address: str) -> bool:
     """Return whether the cluster has a node with the given name or address."""
-    return any(node_id == one[0] or address == one[1] for one in _list_node_addresses(cluster))
+    return any(node_id == node[0] or address == node[1] for node in _list_node_addresses(cluster))
 
 
 def _list_node_addresses(cluster: ClusterStatus) -> list[tuple[str, str]]:
     if cluster.replication is not None:
-        return [(one.name, one.address) for one in cluster.replication.copies]
-    return [(one.node.name, one.node.address) for one in cluster.members]
+        return [(copy.name, copy.address) for copy in cluster.replication.copies]
+    return [(member.node.name, member.node.address) for member in cluster.members]

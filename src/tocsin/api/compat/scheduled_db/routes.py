@@ -118,7 +118,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
                 else None
             )
         )
-        found = [one for one in rendered if one is not None]
+        found = [item for item in rendered if item is not None]
         return json_response({"jobs": found, "total": len(found)})
 
     @router.get("/jobs/{job_id}")
@@ -137,7 +137,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
     async def get_status(job_id: str, request: Request) -> Response:
         view = await find_job(request, job_id)
         members = (await cluster.snapshot()).members
-        names = {one.node.incarnation: one.node.name for one in members}
+        names = {member.node.incarnation: member.node.name for member in members}
         return json_response(status.state_json(view, context.now(), names))
 
     @router.get("/jobs/{job_id}/executions")
@@ -183,7 +183,7 @@ def add_routes(router: APIRouter, context: ApiContext) -> None:
             )
         )
         counts = Counter(job_status for job_status, _, _ in found)
-        by_status = {one: counts[one] for one in status.STATUSES}
+        by_status = {state: counts[state] for state in status.STATUSES}
         failures = counts[status.FAILED] + counts[status.TIMEOUT]
         last_at = epoch_seconds(
             max((last for _, last, _ in found if last is not None), default=None)

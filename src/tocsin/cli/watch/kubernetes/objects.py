@@ -234,7 +234,7 @@ def read_lease(resource: Object) -> Lease:
 def find_owner(metadata: Object, kind: str) -> Object | None:
     """Return an object's owner of a kind."""
     return next(
-        (each for each in metadata.get("ownerReferences", ()) if each["kind"] == kind), None
+        (owner for owner in metadata.get("ownerReferences", ()) if owner["kind"] == kind), None
     )
 
 

@@ -39,9 +39,9 @@ def read_pod(resource: Object) -> Pod | None:
         return None
     main, phase = _find_main_container(resource), status.get("phase")
     sidecars = {
-        each["name"]
-        for each in spec.get("initContainers", ())
-        if each.get("restartPolicy") == "Always"
+        container["name"]
+        for container in spec.get("initContainers", ())
+        if container.get("restartPolicy") == "Always"
     }
     containers = [*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())]
     containers.sort(key=lambda container: container["name"] != main)
@@ -121,7 +121,12 @@ def _explain_disruption(status: Object) -> str | None:
 def _find_condition(status: Object, kind: str, value: str) -> Object:
     conditions = status.get("conditions") or ()
     return next(
-        (each for each in conditions if (each["type"], each["status"]) == (kind, value)), {}
+        (
+            condition
+            for condition in conditions
+            if (condition["type"], condition["status"]) == (kind, value)
+        ),
+        {},
     )
 
 

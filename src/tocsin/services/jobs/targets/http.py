@@ -120,7 +120,8 @@ def read_request(
     found: Problems = []
     request = _read_target(data | {"url": url}, found, defaults, max_body)
     problems += [
-        replace(one, field=f"target.{field}") if one.field == "target.url" else one for one in found
+        replace(problem, field=f"target.{field}") if problem.field == "target.url" else problem
+        for problem in found
     ]
     return request
 

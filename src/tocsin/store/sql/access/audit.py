@@ -113,7 +113,7 @@ def find_actions(conn: Connection, query: ActionQuery) -> list[AuditEntry]:
     pages = [page]
     if query.subjects is not None:
         pages = [page.where(key.in_(chunk)) for chunk in sorted_chunks(query.subjects)]
-    found = (audit_from_row(row._asdict()) for one in pages for row in conn.execute(one))
+    found = (audit_from_row(row._asdict()) for page in pages for row in conn.execute(page))
     return nlargest(query.limit, found, key=lambda entry: entry.id)
 
 

@@ -39,7 +39,7 @@ def key_from_row(row: Mapping[str, Any]) -> ApiKey:
         # Ignore actions added by newer versions.
         actions=None
         if actions is None
-        else frozenset(_ACTIONS[one] for one in load_json(actions) if one in _ACTIONS),
+        else frozenset(_ACTIONS[action] for action in load_json(actions) if action in _ACTIONS),
     )
     return ApiKey(grant=grant, origin=KeyOrigin(values.pop("origin")), **values)
 

@@ -53,9 +53,9 @@ def _scan_back(
         ended = scan.with_only_columns(*WITHOUT_BODIES).where(row.finished_at >= since)
         rows = conn.execute(ended).all()
         yield from (
-            execution_from_row(one)
-            for one in rows
-            if one.finished_at <= until and one.trigger != TriggerKind.BACKFILL.value
+            execution_from_row(row)
+            for row in rows
+            if row.finished_at <= until and row.trigger != TriggerKind.BACKFILL.value
         )
         if end is None or not rows:
             return

@@ -57,7 +57,7 @@ def find_incidents(conn: Connection, query: IncidentQuery) -> Page[IncidentView]
         found, rest = [], page
         while len(found) <= query.limit and (batch := query_incidents(conn, rest)):
             tags, subject = query.any_tags, query.subject
-            views = (_load_view_filtered_by_tags(conn, one, tags, subject) for one in batch)
+            views = (_load_view_filtered_by_tags(conn, state, tags, subject) for state in batch)
             found += filter(None, views)
             rest = page.where(key < batch[-1].id)
     return build_page(found, query.limit, end, lambda view: view.state.id)
@@ -144,12 +144,14 @@ def _load_view_filtered_by_tags(
         incident_subjects.c.incident_id == incident.id, _any_tag_condition(tags)
     )
     visible = [
-        one for one in SUBJECT.load_readable(conn.scalars(rows)) if set(one.tags) & set(tags)
+        member
+        for member in SUBJECT.load_readable(conn.scalars(rows))
+        if set(member.tags) & set(tags)
     ]
-    if not any(required in (None, one.id, one.name) for one in visible):
+    if not any(required in (None, member.id, member.name) for member in visible):
         return None
-    visible.sort(key=lambda one: (one.recovered_at is not None, one.since, one.id))
-    down = sum(one.recovered_at is None for one in visible)
+    visible.sort(key=lambda member: (member.recovered_at is not None, member.since, member.id))
+    down = sum(member.recovered_at is None for member in visible)
     return IncidentView(
         state=replace(incident, subjects=len(visible), down=down),
         subjects=visible[:MAX_LISTED_SUBJECTS],

@@ -44,7 +44,7 @@ def review_due_incidents(tx: Transaction, now: Millis) -> bool:
     for incident_id, data in conn.execute(_DOWN, {"ids": [state.id for state in states]}):
         down[incident_id] += SUBJECT.load_readable([data])
     infos = load_subjects(
-        conn, tx.statements, tx.cache, [one for part in down.values() for one in part]
+        conn, tx.statements, tx.cache, [subject for part in down.values() for subject in part]
     )
     policies = StoredPolicies(conn, tx.cache.policies)
     reviewed, edited = [], []

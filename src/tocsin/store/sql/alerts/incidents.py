@@ -117,7 +117,9 @@ def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> l
     A message about the earlier incident would otherwise report them as recovered.
     """
     ids = [
-        one.state.id for one in views if not one.state.open or one.state.down < one.state.subjects
+        view.state.id
+        for view in views
+        if not view.state.open or view.state.down < view.state.subjects
     ]
     relapsed = defaultdict(set)
     for part in sorted_chunks(ids):
@@ -128,7 +130,7 @@ def omit_relapsed_subjects(conn: Connection, views: Sequence[IncidentView]) -> l
         state, omitted = view.state, relapsed[view.state.id]
         remaining = state.subjects - len(omitted)
         state = replace(state, subjects=remaining, down=min(state.down, remaining))
-        subjects = [one for one in view.subjects if one.id not in omitted]
+        subjects = [subject for subject in view.subjects if subject.id not in omitted]
         result.append(IncidentView(state=state, subjects=subjects))
     return result
 
@@ -155,7 +157,7 @@ def save_incidents(
     }
     rows = lock_outbox_rows(conn, ids)
     overrides = {(entry.incident_id, entry.channel): entry for entry in updated}
-    channels = {name: load_channels(conn, name) for name in {one.namespace for one in states}}
+    channels = {name: load_channels(conn, name) for name in {state.namespace for state in states}}
     incident_rows, entry_rows = [], []
     due: dict[tuple[str, str], Millis] = {}
     for state in states:
@@ -165,7 +167,9 @@ def save_incidents(
             name: overrides.get((state.id, name)) or entry_from_row(row, before)
             for name, row in rows[state.id].items()
         }
-        errors = {name: one.error for name, one in channels[namespace].items() if one.error}
+        errors = {
+            name: channel.error for name, channel in channels[namespace].items() if channel.error
+        }
         policy = policies.get(namespace, AlertPolicy())
         after, scheduled, review_at = reconcile_outbox(
             state, entries, policy, errors, now, last_open=(last_open or {}).get(state.id)
@@ -188,20 +192,22 @@ def save_incidents(
         schedule_channel_check(conn, namespace, name, channels[namespace].get(name), time)
         tx.alerts.wake |= time <= now
     # A closed incident waits for no recovery.
-    if closed := [one for one in states if not one.open and one.down > 0]:
-        conn.execute(_RELEASE_SUBJECTS, [{"of": one.id, "at": one.closed_at} for one in closed])
+    if closed := [state for state in states if not state.open and state.down > 0]:
+        conn.execute(
+            _RELEASE_SUBJECTS, [{"of": state.id, "at": state.closed_at} for state in closed]
+        )
 
 
 def save_memberships(conn: Connection, memberships: Iterable[IncidentMembership]) -> None:
     """Store which jobs and monitors belong to which incidents."""
     rows = [
         {
-            "incident_id": one.incident_id,
-            "subject_id": one.subject.id,
-            "recovered_at": one.subject.recovered_at,
-            "data": SUBJECT.dump(one.subject),
+            "incident_id": membership.incident_id,
+            "subject_id": membership.subject.id,
+            "recovered_at": membership.subject.recovered_at,
+            "data": SUBJECT.dump(membership.subject),
         }
-        for one in memberships
+        for membership in memberships
     ]
     upsert_rows(conn, incident_subjects, rows)
 

@@ -55,14 +55,18 @@ def load_grouping_input(
     """Load the incidents that the given health changes affect."""
     now = max(signal.at for signal in signals)
     if len(infos) <= MAX_AUDIT_LOOKUPS:
-        infos = {key: _with_last_edit(conn, one, now) for key, one in infos.items()}
-    ids = {signal.id for signal in signals} | {one.parent for one in infos.values() if one.parent}
-    blockers = {parent_id for one in signals for parent_id in one.blocked_by}
-    within = max((one.reopen_within for one in infos.values()), default=REOPEN_WITHIN)
-    causes = {infos[one.id].grouping_key(one) for one in signals if one.id in infos}
-    causes |= {one.parent_grouping_key for one in infos.values()}
-    causes.update(map(upstream_key, blockers.union(one.id for one in signals if one.trouble)))
-    if any(one.late is not None for one in signals):
+        infos = {key: _with_last_edit(conn, info, now) for key, info in infos.items()}
+    ids = {signal.id for signal in signals} | {
+        info.parent for info in infos.values() if info.parent
+    }
+    blockers = {parent_id for signal in signals for parent_id in signal.blocked_by}
+    within = max((info.reopen_within for info in infos.values()), default=REOPEN_WITHIN)
+    causes = {infos[signal.id].grouping_key(signal) for signal in signals if signal.id in infos}
+    causes |= {info.parent_grouping_key for info in infos.values()}
+    causes.update(
+        map(upstream_key, blockers.union(signal.id for signal in signals if signal.trouble))
+    )
+    if any(signal.late is not None for signal in signals):
         causes.add(Trouble.LATE.value)  # An overrun by one rule may only be late by its own.
     joinable: dict[str, IncidentState] = {}
     for part in sorted_chunks(filter(None, causes)):
@@ -82,7 +86,7 @@ def load_subjects(
     conn: Connection, statements: Statements, cache: JobCache, refs: Sequence[Signal | Subject]
 ) -> dict[str, SubjectInfo]:
     """Load the alert settings of the given jobs and monitors by id, omitting deleted ones."""
-    ids = {kind: [one.id for one in refs if one.kind is kind] for kind in SubjectKind}
+    ids = {kind: [ref.id for ref in refs if ref.kind is kind] for kind in SubjectKind}
     return (
         _load_job_subjects(conn, statements, cache, ids[SubjectKind.JOB])
         | _load_monitor_subjects(conn, ids[SubjectKind.MONITOR])
@@ -133,7 +137,11 @@ def _load_monitor_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, Su
             except StoreCorrupt as error:
                 log.error("monitor.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
     parents: dict[tuple[str, str], str] = {}
-    named = {(one.namespace, one.spec.parent) for one in found if one.spec.parent is not None}
+    named = {
+        (monitor.namespace, monitor.spec.parent)
+        for monitor in found
+        if monitor.spec.parent is not None
+    }
     if named:
         rows = conn.execute(
             select(monitors.c.namespace, monitors.c.name, monitors.c.id).where(
@@ -142,8 +150,10 @@ def _load_monitor_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, Su
         )
         parents = {(row.namespace, row.name): row.id for row in rows}
     return {
-        one.id: monitor_info(one, parents.get((one.namespace, one.spec.parent or "")))
-        for one in found
+        monitor.id: monitor_info(
+            monitor, parents.get((monitor.namespace, monitor.spec.parent or ""))
+        )
+        for monitor in found
     }
 
 
@@ -154,7 +164,7 @@ def _load_component_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, 
         for part in sorted_chunks(ids)
         for data in conn.scalars(query.where(component_problems.c.id.in_(part)))
     )
-    return {one.problem.id: one.subject_info() for one in PROBLEM.load_readable(rows)}
+    return {tracked.problem.id: tracked.subject_info() for tracked in PROBLEM.load_readable(rows)}
 
 
 def _find_recent_incidents(conn: Connection, ids: Collection[str], since: Millis) -> Iterator[str]:

@@ -119,7 +119,9 @@ def load_activities(
     deadlines = {row.job_id: row for row in conn.execute(_DEADLINES, batch)}
     next_fires = {row.job_id: row for row in conn.execute(_TIMERS, batch)}
     failures = {row.job_id: max(1, row.failures) for row in conn.execute(_FAILURES, batch)}
-    subjects = {one.id: one for one in SUBJECT.load_readable(conn.scalars(_DOWN, batch))}
+    subjects = {
+        subject.id: subject for subject in SUBJECT.load_readable(conn.scalars(_DOWN, batch))
+    }
     dismissed = {row[0]: row[1] for row in conn.execute(_DISMISSED, batch)}
     policies, pools = StoredPolicies(conn, cache.policies), PoolWaits(conn, now)
     found = []
@@ -149,7 +151,7 @@ def load_activities(
         activity = _with_unfinished_runs(conn, activity, now)
         if job and activity.subject and (done := find_latest_done(conn, job_id)):
             activity = replace(activity, marked=[as_success(job, *done)])
-        waiting = [one.id for one in activity.unfinished if one.waits_for_pool]
+        waiting = [execution.id for execution in activity.unfinished if execution.waits_for_pool]
         if key is not None and waiting:
             since, explanation = pools.waiting_since(waiting), pools.explain(key)
             activity = replace(activity, pool_waits=since, pool_explanation=explanation)
@@ -205,8 +207,8 @@ def _with_unfinished_runs(conn: Connection, activity: JobActivity, now: Millis) 
         unstarted = conn.execute(_UNSTARTED, {**of_job, "first": first + 1, "limit": 1})
         rows.update((row.id, row) for row in unstarted)
     runs = _decode(list(rows.values()))
-    unreadable = [rows[key].due for key in rows.keys() - {one.id for one in runs}]
-    deferred = [one.id for one in runs if one.deferred]
+    unreadable = [rows[key].due for key in rows.keys() - {run.id for run in runs}]
+    deferred = [run.id for run in runs if run.deferred]
     try:
         attempts = load_attempts(conn, deferred) if deferred else []
     except StoreCorrupt:  # The deadline of the run still applies.
@@ -215,9 +217,13 @@ def _with_unfinished_runs(conn: Connection, activity: JobActivity, now: Millis) 
         activity,
         unfinished=runs,
         unclaimed_due=min(filter(None, [activity.unclaimed_due, *unreadable]), default=None),
-        attempts={one.execution_id: one for one in attempts if one.phase is not Phase.ENDED},
+        attempts={
+            attempt.execution_id: attempt
+            for attempt in attempts
+            if attempt.phase is not Phase.ENDED
+        },
     )
 
 
 def _decode(rows: Sequence[Any]) -> list[Execution]:
-    return [one for one in map(try_decode_execution, rows) if one is not None]
+    return [execution for execution in map(try_decode_execution, rows) if execution is not None]

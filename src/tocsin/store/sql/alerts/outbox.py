@@ -134,7 +134,7 @@ class SqlOutbox(StoreBase, OutboxStore):
             renewed = replace(channel, blocked_until=until)
             save_channel(tx.conn, message.namespace, message.channel, renewed, until)
             _postpone_messages(
-                tx.conn, message.channel, [one.view.state.id for one in message.parts], until
+                tx.conn, message.channel, [part.view.state.id for part in message.parts], until
             )
 
     @override
@@ -211,12 +211,16 @@ class _ChannelQueue:
         self._params = {"of": namespace, "to": name, "now": now}
         self._state = load_channels(conn, namespace)[name]
         digest = next_digest_message(conn, namespace, name)
-        reports = [one for one in (digest, next_output_message(conn, namespace, name)) if one]
-        self._summary = min(reports, key=lambda one: one.due_at, default=None)
+        reports = [
+            message for message in (digest, next_output_message(conn, namespace, name)) if message
+        ]
+        self._summary = min(reports, key=lambda message: message.due_at, default=None)
 
     def claim(self, lease: str, until: Millis) -> Message | None:
         """Lease and return the channel's next message; if none is ready, schedule a recheck."""
-        enabled = {one.name: one.enabled for one in self._policy.channels}.get(self._name)
+        enabled = {channel.name: channel.enabled for channel in self._policy.channels}.get(
+            self._name
+        )
         if enabled is None:
             delete_channel_state(self._conn, self._namespace, self._name)
             return None
@@ -362,7 +366,7 @@ def _update_channel_after_attempt(
     if message.digest == channel.unconfirmed_digest:
         channel = replace(channel, unconfirmed_digest=None)
     if not message.parts:
-        others = tuple(one for one in channel.open_digests if one != message.digest)
+        others = tuple(digest for digest in channel.open_digests if digest != message.digest)
         return replace(channel, open_digests=others, digest_end_at=0)
     alert = message.parts[0].entry.priority is MessagePriority.ALERT
     return replace(channel, duration=delivery.duration) if alert else channel
@@ -372,4 +376,7 @@ def _postpone_messages(
     conn: Connection, channel: str, incident_ids: Sequence[str], until: Millis
 ) -> None:
     if incident_ids:
-        conn.execute(_POSTPONE, [{"of": one, "to": channel, "at": until} for one in incident_ids])
+        conn.execute(
+            _POSTPONE,
+            [{"of": incident_id, "to": channel, "at": until} for incident_id in incident_ids],
+        )

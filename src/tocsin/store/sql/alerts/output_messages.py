@@ -75,15 +75,19 @@ def _find_notifying(
 ) -> Iterator[tuple[Execution, Job]]:
     """Yield the executions whose job has ``notify_output``. This runs for every result."""
     candidates, peek = [], cache.peek
-    for one in ended:
-        job = peek(one.job_id)
-        if job is None or job.version < one.job_version or job.spec.notify_output:
-            candidates.append(one)
-    finished = [one for one in candidates if one.attempts and one.finished_at is not None]
-    jobs = load_jobs(conn, cache, (one.job_id for one in finished))
-    for one in finished:
-        if (job := jobs.get(one.job_id)) is not None and job.spec.notify_output:
-            yield one, job
+    for execution in ended:
+        job = peek(execution.job_id)
+        if job is None or job.version < execution.job_version or job.spec.notify_output:
+            candidates.append(execution)
+    finished = [
+        candidate
+        for candidate in candidates
+        if candidate.attempts and candidate.finished_at is not None
+    ]
+    jobs = load_jobs(conn, cache, (execution.job_id for execution in finished))
+    for execution in finished:
+        if (job := jobs.get(execution.job_id)) is not None and job.spec.notify_output:
+            yield execution, job
 
 
 def _append_messages(

@@ -200,8 +200,8 @@ def settle_lost_periods(
     clear_deadlines(conn, settled)
     add_lost_periods(conn, remaining)
     if check_again and settled:
-        request_checks(conn, settled, max(results[one].finished_at or 0 for one in settled))
-    return {one.job_id for one in remaining}
+        request_checks(conn, settled, max(results[job_id].finished_at or 0 for job_id in settled))
+    return {execution.job_id for execution in remaining}
 
 
 def find_still_overdue(
@@ -227,8 +227,12 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
     A standby may never run again, so its original's run makes up for its misses, though not for a
     failure. A run that an edit has removed is no longer late.
     """
-    scheduled = [one for one in runs if one.trigger is TriggerKind.SCHEDULE]
-    standbys = {one.job_id: one for one in scheduled if one.reason is Reason.NOT_NEEDED}
+    scheduled = [run for run in runs if run.trigger is TriggerKind.SCHEDULE]
+    standbys = {
+        execution.job_id: execution
+        for execution in scheduled
+        if execution.reason is Reason.NOT_NEEDED
+    }
     behind = settle_lost_periods(tx.conn, standbys, check_again=False)
     # The problem may not be in an incident yet, so each signal says which ones it ends.
     signals = [
@@ -247,7 +251,7 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
     ]
     ids = {signal.id for signal in signals} - behind
     down = find_alerting_subjects(tx.conn, ids) | ids & {signal.id for signal in tx.alerts.signals}
-    now = max(one.finished_at or 0 for one in runs)
+    now = max(run.finished_at or 0 for run in runs)
     down -= find_still_overdue(tx, down, now, any_job=False)
     add_signals(tx, [signal for signal in signals if signal.id in down])
 
@@ -260,7 +264,7 @@ def _load_other_losses(conn: Connection, result: Execution, lost: LostPeriods) -
     parameters = {"of": result.job_id, "first": min_id_at_time(first), "since": lost.ended_at}
     rows = reversed(conn.execute(_LOSSES, parameters).all())
     losses = list_losses(filter(None, map(try_decode_execution, rows)), lost)
-    return [one for one in losses if not stands_for(result, one)]
+    return [loss for loss in losses if not stands_for(result, loss)]
 
 
 def _find_skipped_range(conn: Connection, rerun: Execution) -> Execution | None:

@@ -92,7 +92,7 @@ def add_signals(tx: Transaction, found: Sequence[Signal], *, now: Millis = 0) ->
     if found:
         work = tx.alerts
         work.signals += found
-        work.now = max(work.now, now, *(one.at for one in found))
+        work.now = max(work.now, now, *(signal.at for signal in found))
 
 
 def request_subject_review(tx: Transaction, subject_id: str) -> bool:
@@ -142,7 +142,11 @@ def find_any_trouble(conn: Connection) -> AnyTrouble:
 
 def find_alerting_subjects(conn: Connection, ids: Collection[str]) -> set[str]:
     """Return the jobs and monitors that are down in an incident or have unprocessed changes."""
-    return {one for part in sorted_chunks(ids) for one in conn.scalars(_ALERTING, {"ids": part})}
+    return {
+        subject_id
+        for part in sorted_chunks(ids)
+        for subject_id in conn.scalars(_ALERTING, {"ids": part})
+    }
 
 
 def subjects_with_deferred_signals(conn: Connection, limit: int) -> list[str]:
@@ -171,8 +175,8 @@ def store_pause_requests(tx: Transaction, pauses: Collection[JobPauseRequest]) -
     """Store alert rules' requests to pause jobs, at most one per job."""
     if pauses:
         rows = [
-            {"at": 0, "subject_id": one.job_id, "sign": _PAUSING, "data": _PAUSE.dump(one)}
-            for one in pauses
+            {"at": 0, "subject_id": pause.job_id, "sign": _PAUSING, "data": _PAUSE.dump(pause)}
+            for pause in pauses
         ]
         insert_new_rows(tx.conn, signals, rows)
         tx.alerts.wake = True

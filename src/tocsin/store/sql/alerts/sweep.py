@@ -181,7 +181,7 @@ def find_stalled_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> Sequ
 def _late_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> list[str]:
     """Find jobs with unfinished work that has been due for longer than their rule's ``late``."""
     policies = load_policies(conn, cache)
-    least = RunLimits.from_rules(rule for one in policies.values() for rule in one.rules).late
+    least = RunLimits.from_rules(rule for policy in policies.values() for rule in policy.rules).late
     if least is None:
         return []
     oldest: dict[str, Millis] = {}
@@ -279,9 +279,9 @@ def report_pause_by_rule(tx: Transaction, job_id: str, rule: str, now: Millis) -
 
 
 def _last_failure(conn: Connection, job_id: str, since: Millis, count: int) -> Signal:
-    for one in load_recent_executions(conn, job_id):
-        if one.state is State.FAILED:
-            return failure_signal(one, count=count, since=since)
+    for execution in load_recent_executions(conn, job_id):
+        if execution.state is State.FAILED:
+            return failure_signal(execution, count=count, since=since)
     signal = Signal(kind=SubjectKind.JOB, id=job_id, sign=SignalKind.DOWN, at=since)
     return replace(signal, trouble=Trouble.FAILED, count=count)
 

@@ -81,7 +81,7 @@ def process_signals(
             result = apply_signals(
                 found, stored, now, ids=_generate_incident_ids(last, now, ids[0])
             )
-            newest = max((one.number for one in result.incidents.values()), default=0)
+            newest = max((incident.number for incident in result.incidents.values()), default=0)
             if newest > last:
                 set_metadata(conn, LAST_INCIDENT, str(newest), if_value=str(last))
             save_memberships(conn, result.memberships.values())

@@ -42,13 +42,13 @@ def write_backfills(conn: Connection, changed: Sequence[Backfill]) -> None:
     """Insert or replace backfills."""
     rows = [
         {
-            "id": one.id,
-            "job_id": one.job_id,
-            "check_at": one.check_at,
-            "closed_at": None if one.open else one.finished_at,
-            "data": BACKFILL.dump(one),
+            "id": backfill.id,
+            "job_id": backfill.job_id,
+            "check_at": backfill.check_at,
+            "closed_at": None if backfill.open else backfill.finished_at,
+            "data": BACKFILL.dump(backfill),
         }
-        for one in changed
+        for backfill in changed
     ]
     upsert_rows(conn, backfills, rows)
 

@@ -33,14 +33,16 @@ SIZE = JOB_COLUMNS.index("size")
 def insert_related_rows(tx: Transaction, new: Sequence[NewJob]) -> None:
     """Store the tags, capabilities and timers of newly inserted jobs."""
     conn = tx.conn
-    require_current_calendars(conn, ((one.job.namespace, one.job.spec.schedule) for one in new))
-    tags = [(tag, one.job.id) for one in new for tag in storable_job_tags(one.job.spec)]
+    require_current_calendars(
+        conn, ((new_job.job.namespace, new_job.job.spec.schedule) for new_job in new)
+    )
+    tags = [(tag, new_job.job.id) for new_job in new for tag in storable_job_tags(new_job.job.spec)]
     if tags:
         tx.statements.insert_tags(conn, tags)
-    created = [one.job for one in new]
+    created = [new_job.job for new_job in new]
     add_required_capabilities(conn, created)
     note_new_jobs(tx, created)
-    first = [timer_row(one.timer) for one in new if one.timer is not None]
+    first = [timer_row(new_job.timer) for new_job in new if new_job.timer is not None]
     if first:
         tx.statements.insert_timers(conn, first)
 
@@ -48,7 +50,8 @@ def insert_related_rows(tx: Transaction, new: Sequence[NewJob]) -> None:
 def count_new_jobs(tx: Transaction, new: Sequence[NewJob], rows: Sequence[Row]) -> None:
     """Add newly inserted jobs to the counters."""
     added = (
-        (one.job.status, row[SIZE], one.job.namespace) for one, row in zip(new, rows, strict=True)
+        (new_job.job.status, row[SIZE], new_job.job.namespace)
+        for new_job, row in zip(new, rows, strict=True)
     )
     tx.statements.add_to_counters(tx.conn, counters.compute_deltas((), added))
 
@@ -81,8 +84,8 @@ def reject_taken_names(conn: Connection, new: Sequence[NewJob]) -> None:
 def find_taken_names(conn: Connection, new: Sequence[NewJob]) -> set[tuple[str, str]]:
     """Return the (namespace, name) pairs that stored jobs already use."""
     names: dict[str, list[str]] = defaultdict(list)
-    for one in new:
-        names[one.job.namespace].append(one.job.name)
+    for new_job in new:
+        names[new_job.job.namespace].append(new_job.job.name)
     return {
         (namespace, name)
         for namespace, own in names.items()
@@ -102,10 +105,10 @@ def find_name_conflicts(
     """Return a validation error for each new job whose name is taken or repeated."""
     problems: list[FieldProblem] = []
     seen: set[tuple[str, str]] = set()
-    for index, one in enumerate(new):
-        name = (one.job.namespace, one.job.name)
+    for index, new_job in enumerate(new):
+        name = (new_job.job.namespace, new_job.job.name)
         if name in taken or name in seen:
-            problems.append(name_taken_problem(one.job, f"jobs.{index}.name"))
+            problems.append(name_taken_problem(new_job.job, f"jobs.{index}.name"))
         seen.add(name)
     return problems
 
@@ -117,7 +120,7 @@ NEAR_BYTES = 400_000_000
 
 def count_by_namespace(new: Iterable[NewJob]) -> Counter[str]:
     """Count new jobs by namespace."""
-    return Counter(one.job.namespace for one in new)
+    return Counter(new_job.job.namespace for new_job in new)
 
 
 def capacity_error(

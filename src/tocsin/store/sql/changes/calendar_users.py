@@ -172,13 +172,13 @@ def _update_monitors(
     # Read again after the lock: a concurrent edit changes the row that is not locked.
     tx.conn.execute(query.with_for_update(of=watches))
     steps = []
-    for one in _load_monitors(tx.conn, query, name, days):
-        monitor, step = edit_monitor(one.monitor, one.state, days, now)
-        steps.append((monitor, one.state, step))
-        if one.state.alerting:
+    for current in _load_monitors(tx.conn, query, name, days):
+        monitor, step = edit_monitor(current.monitor, current.state, days, now)
+        steps.append((monitor, current.state, step))
+        if current.state.alerting:
             request_subject_review(tx, monitor.id)
     if steps:
-        rows = [{"id": one.id, "spec": monitor_spec_text(one)} for one, _, _ in steps]
+        rows = [{"id": monitor.id, "spec": monitor_spec_text(monitor)} for monitor, _, _ in steps]
         update_rows(tx.conn, monitors, rows)
         save_monitor_updates(tx, steps, now)
     return steps
@@ -195,6 +195,8 @@ def _load_jobs(conn: Connection, query: Select[Any], name: str, days: OpenDays) 
 def _load_monitors(
     conn: Connection, query: Select[Any], name: str, days: OpenDays
 ) -> Iterator[MonitorWithState]:
-    for one in map(try_decode_monitor, conn.execute(query).all()):
-        if isinstance(one, MonitorWithState) and is_outdated(one.monitor.spec.schedule, name, days):
-            yield one
+    for current in map(try_decode_monitor, conn.execute(query).all()):
+        if isinstance(current, MonitorWithState) and is_outdated(
+            current.monitor.spec.schedule, name, days
+        ):
+            yield current

@@ -146,12 +146,12 @@ class _BatchGroup:
             else:
                 kept.append(index)
                 jobs, growth = jobs + more_jobs, growth + more_growth
-                taken.update((one.job.namespace, one.job.name) for one in mine)
+                taken.update((new_job.job.namespace, new_job.job.name) for new_job in mine)
         return kept
 
 
 def _job_rows(new: Sequence[NewJob]) -> list[Row]:
-    return [job_row(one.job, one.written) for one in new]
+    return [job_row(new_job.job, new_job.written) for new_job in new]
 
 
 def _count_bytes(rows: Iterable[Row]) -> int:

@@ -109,13 +109,15 @@ def record_transitions(
     tx: Transaction, steps: Sequence[tuple[Monitor, MonitorState, MonitorUpdate]], now: Millis
 ) -> None:
     """Store monitors' health transitions, and queue the resulting alerts."""
-    add_transitions(tx.conn, [(of.id, one) for of, _, step in steps for one in step.transitions])
+    add_transitions(
+        tx.conn, [(of.id, transition) for of, _, step in steps for transition in step.transitions]
+    )
     for monitor, before, step in steps:
         if before.health is not step.state.health and step.state.health is Health.PAUSED:
             begin_pause(tx.conn, monitor.id, step.state.since, by_rule=False)
         elif before.health is not step.state.health and before.health is Health.PAUSED:
             end_pause(tx.conn, monitor.id, step.state.since)
-    add_signals(tx, [one for _, _, step in steps for one in step.signals], now=now)
+    add_signals(tx, [signal for _, _, step in steps for signal in step.signals], now=now)
 
 
 def state_row(state: MonitorState) -> dict[str, Any]:

@@ -243,13 +243,13 @@ class _Assigner:
         self.result.replaced_jobs.add(job_id)
         unfinished = lock_unfinished_executions(self._tx.conn, job_id, MAX_REPLACED)
         live = [
-            taken.execution if (taken := self._taken.pop(one.id, None)) is not None else one
-            for one in filter(is_replaceable, unfinished.runs)
+            taken.execution if (taken := self._taken.pop(run.id, None)) is not None else run
+            for run in filter(is_replaceable, unfinished.runs)
         ]
         if (place := vacate_place(self._tx.conn, live)) is not None:
             self.result.inherited_places[job_id] = place
         cancelled = write_cancellations(self._tx.conn, live, Reason.REPLACED, now)
-        self.result.closed += [one for one in cancelled if not one.live]
+        self.result.closed += [run for run in cancelled if not run.live]
         if not unfinished.has_remaining(cancelled):
             return plan
         queued = (

@@ -62,7 +62,7 @@ class SqlClaims(StoreBase, ClaimStore):
     @read_transaction
     def owned_job_versions(self, conn: Connection, incarnation: str) -> dict[str, int]:
         rows = _OWNED_VERSIONS.all(conn, {"of": incarnation})
-        return {one: version or 0 for one, version in rows}
+        return {execution_id: version or 0 for execution_id, version in rows}
 
     @override
     @read_transaction
@@ -86,7 +86,7 @@ class SqlClaims(StoreBase, ClaimStore):
             select(executions.c.id).where(*_owned_conditions(incarnation, part))
             for part in id_chunks(ids)
         )
-        return {one for query in queries for one in conn.scalars(query)}
+        return {execution_id for query in queries for execution_id in conn.scalars(query)}
 
     @override
     @engine_transaction
@@ -113,9 +113,9 @@ class SqlClaims(StoreBase, ClaimStore):
         if not self._statements.node_exists(conn, incarnation):
             raise LeaseRevoked(incarnation)
         if holds := {
-            one.id: until
-            for one in results
-            if one.attempts and (until := one.attempts[-1].holds_pool_until)
+            result.id: until
+            for result in results
+            if result.attempts and (until := result.attempts[-1].holds_pool_until)
         }:
             hold_pools(conn, holds)
         batch = cancel_forbidden_retries(

@@ -72,22 +72,24 @@ def without_overlapping(
         decision = apply_overlap_policy(fire.job.spec.execution_overlap, live[fire.job.id])
         return decision.state is State.PENDING and not decision.queued
 
-    return [one for one in fires if one.job.id not in live or starts(one)]
+    return [fire for fire in fires if fire.job.id not in live or starts(fire)]
 
 
 def within_pool_limits(
     conn: Connection, fires: Sequence[UpcomingFire], now: Millis
 ) -> list[UpcomingFire]:
     """Leave out the fires that would wait for their pool if no attempt ended before them."""
-    pooled = [(one, (one.job.namespace, one.job.spec.pool)) for one in fires if one.job.spec.pool]
+    pooled = [
+        (fire, (fire.job.namespace, fire.job.spec.pool)) for fire in fires if fire.job.spec.pool
+    ]
     if not pooled:
         return list(fires)
     states = load_pools_in_use(conn, now, sorted({key for _, key in pooled}))
     loads = {key: state.load for key, state in states.items() if state.first_due is None}
     admitted = set()
     # In the order of the queue.
-    for fire, key in sorted(pooled, key=lambda one: execution_id(one[0].job.id, one[0].due_at)):
+    for fire, key in sorted(pooled, key=lambda pair: execution_id(pair[0].job.id, pair[0].due_at)):
         if key in loads and (load := replace(loads[key], now=fire.due_at)).free_slots(1):
             loads[key] = load.with_started_attempts(1)
             admitted.add(fire.job.id)
-    return [one for one in fires if one.job.spec.pool is None or one.job.id in admitted]
+    return [fire for fire in fires if fire.job.spec.pool is None or fire.job.id in admitted]

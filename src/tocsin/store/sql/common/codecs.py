@@ -56,7 +56,7 @@ class Codec(Generic[T]):
 
     def load_readable(self, texts: Iterable[str]) -> list[T]:
         """Decode JSON texts, logging and skipping unreadable ones."""
-        return [one for one in map(self.try_load, texts) if one is not None]
+        return [value for value in map(self.try_load, texts) if value is not None]
 
 
 class StructCodec(Codec[T]):

@@ -34,7 +34,7 @@ def is_id(text: str) -> bool:
 
 def duplicate_ids(ids: Iterable[str]) -> set[str]:
     """Return the ids that occur more than once."""
-    return {one for one, count in Counter(ids).items() if count > 1}
+    return {item_id for item_id, count in Counter(ids).items() if count > 1}
 
 
 def min_id_at_time(instant: Millis) -> str:

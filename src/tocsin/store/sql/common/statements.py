@@ -169,7 +169,9 @@ def earliest_due(
 
     def earliest(exact: bool) -> Millis | None:
         sources = alternating[exact::2] if exact in kinds else ()
-        return min((at for one in sources for at in read(one) if at is not None), default=None)
+        return min(
+            (at for source in sources for at in read(source) if at is not None), default=None
+        )
 
     return NextDue(earliest(False), earliest(True))
 

@@ -26,7 +26,9 @@ class SqlComponents(StoreBase, ComponentStore):
     def list_problems(self, conn: Connection) -> StoredProblems:
         rows = conn.execute(_ALL).all()
         problems = PROBLEM.load_readable(row.data for row in rows)
-        problems.sort(key=lambda one: (one.problem.kind, one.problem.name, one.namespace))
+        problems.sort(
+            key=lambda tracked: (tracked.problem.kind, tracked.problem.name, tracked.namespace)
+        )
         return StoredProblems(
             problems=problems, incident_ends={row.id: row.left_at for row in rows}
         )
@@ -37,6 +39,8 @@ class SqlComponents(StoreBase, ComponentStore):
         lock_incidents(tx.conn)
         for part in sorted_chunks(changes.deleted):
             tx.conn.execute(delete(component_problems).where(component_problems.c.id.in_(part)))
-        rows = [{"id": one.problem.id, "data": PROBLEM.dump(one)} for one in changes.saved]
+        rows = [
+            {"id": tracked.problem.id, "data": PROBLEM.dump(tracked)} for tracked in changes.saved
+        ]
         upsert_rows(tx.conn, component_problems, rows)
         add_signals(tx, changes.signals, now=now)

@@ -57,7 +57,10 @@ def load_last_attempts(
         for data in conn.scalars(_OF_EXECUTIONS, {"ids": part}).all():
             with suppress(StoreCorrupt):
                 found.append(decode_attempt(data))
-    return {one.execution_id: one for one in sorted(found, key=lambda one: one.number)}
+    return {
+        attempt.execution_id: attempt
+        for attempt in sorted(found, key=lambda attempt: attempt.number)
+    }
 
 
 def write_attempt(conn: Connection, *attempts: DeferredAttempt) -> None:

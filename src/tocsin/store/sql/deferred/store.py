@@ -142,7 +142,9 @@ class SqlDeferred(StoreBase, DeferredStore):
         requests: Sequence[RunRequest],
     ) -> HandOverResult:
         conn = tx.conn
-        locked, definitions = self._lock_executions(conn, [one.execution_id for one, _ in attempts])
+        locked, definitions = self._lock_executions(
+            conn, [attempt.execution_id for attempt, _ in attempts]
+        )
         results: dict[str, Execution] = {}
         new: dict[str, DeferredRun] = {}
         cancelled = []
@@ -179,7 +181,8 @@ class SqlDeferred(StoreBase, DeferredStore):
         write_execution_states(conn, cancelled)
         record_outcomes(tx, cancelled)
         return HandOverResult(
-            executions=[results.get(one.execution_id) for one, _ in attempts], answers=answers
+            executions=[results.get(attempt.execution_id) for attempt, _ in attempts],
+            answers=answers,
         )
 
     def _answer_requests(
@@ -201,7 +204,7 @@ class SqlDeferred(StoreBase, DeferredStore):
         """Lock executions in id order, and return them and their jobs by id."""
         rows = self._statements.lock_executions(conn, list(filter(is_id, ids)))
         definitions = load_jobs_for_rows(conn, self._statements, self._cache, rows)
-        return {one.id: one for one in map(execution_from_row, rows)}, definitions
+        return {execution.id: execution for execution in map(execution_from_row, rows)}, definitions
 
     @override
     @engine_transaction
@@ -264,19 +267,25 @@ class SqlDeferred(StoreBase, DeferredStore):
     def _assign_runs(
         self, tx: Transaction, requests: Sequence[RunRequest], now: Millis
     ) -> tuple[RunAnswers, Sequence[Execution]]:
-        locked, definitions = self._lock_executions(tx.conn, {one.execution_id for one in requests})
+        locked, definitions = self._lock_executions(
+            tx.conn, {request.execution_id for request in requests}
+        )
         runs = (
             DeferredRun(
-                attempt=one, execution=locked[one.execution_id], job=definitions.get(one.job_id)
+                attempt=attempt,
+                execution=locked[attempt.execution_id],
+                job=definitions.get(attempt.job_id),
             )
-            for one in load_attempts(tx.conn, list(locked))
+            for attempt in load_attempts(tx.conn, list(locked))
         )
         before = {(run.execution.id, run.attempt.number): end_if_superseded(run) for run in runs}
         answers = self._answer_requests(tx.conn, before.values(), requests, now)
-        after = {(one.execution_id, one.number): run for one, (run, _) in answers.items()}
+        after = {
+            (request.execution_id, request.number): run for request, (run, _) in answers.items()
+        }
         changes = [(before[key], run) for key, run in after.items()]
         updates = write_runs(tx, changes, now)
-        return answers, [execution for one in updates for execution in one.changed]
+        return answers, [execution for update in updates for execution in update.changed]
 
     @override
     @read_transaction
@@ -333,9 +342,9 @@ class SqlDeferred(StoreBase, DeferredStore):
     ) -> Mapping[str, AttemptDescription]:
         describer = AttemptDescriber(conn, self._cache, executions)
         return {
-            one.id: described
-            for one in executions
-            if (described := describer.describe_latest(one, with_output=with_output))
+            execution.id: described
+            for execution in executions
+            if (described := describer.describe_latest(execution, with_output=with_output))
         }
 
     @override

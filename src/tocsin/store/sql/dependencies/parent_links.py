@@ -129,10 +129,10 @@ class ParentLinks:
     def _load_parents(self, rows: Sequence[Link]) -> dict[str, list[LinkedParent]]:
         parent_jobs = self.load_jobs(row.parent_id for row in rows if row.kind == SubjectKind.JOB)
         watched = {
-            one.monitor.id: one
+            current.monitor.id: current
             for part in sorted_chunks(row.parent_id for row in rows if row.kind != SubjectKind.JOB)
-            for one in map(try_decode_monitor, self._conn.execute(_MONITORS, {"ids": part}))
-            if not isinstance(one, StoreCorrupt)
+            for current in map(try_decode_monitor, self._conn.execute(_MONITORS, {"ids": part}))
+            if not isinstance(current, StoreCorrupt)
         }
         found: dict[str, list[LinkedParent]] = {}
         for row in rows:
@@ -188,7 +188,11 @@ class ParentLinks:
             if job.id in parents and not _follows(job, parents[job.id]):
                 conn.execute(update(job_parents).filter_by(job_id=job.id).values(stale_since=now))
         new = {row["parent_id"] for row in added}
-        return [*{one.id: one for own in parents.values() for one in own if one.id in new}.values()]
+        return [
+            *{
+                parent.id: parent for own in parents.values() for parent in own if parent.id in new
+            }.values()
+        ]
 
     def _build_rows(
         self, children: Collection[Job], before: dict[str, dict[str, Link]]
@@ -276,7 +280,7 @@ class ParentLinks:
 
 
 def _follows(job: Job, parents: Sequence[LinkedParent]) -> bool:
-    return follow_parents(job.spec, [one.subject for one in parents]) == job.spec
+    return follow_parents(job.spec, [parent.subject for parent in parents]) == job.spec
 
 
 def _last_period(before: Job | Monitor, parent: LinkedParent, now: Millis) -> Millis | None:

@@ -65,7 +65,7 @@ _REPORTS = (
     .where(
         reports.c.monitor_id == bindparam("of"),
         reports.c.id >= bindparam("first_id"),
-        reports.c.said.in_(sorted(one.value for one in (ReportStatus.STARTED, *RESULTS))),
+        reports.c.said.in_(sorted(status.value for status in (ReportStatus.STARTED, *RESULTS))),
     )
     .order_by(reports.c.id)
     .limit(REPORTS_KEPT)

@@ -70,7 +70,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
     def list_children(self, conn: Connection, parent_id: str, *, limit: int) -> Sequence[Job]:
         ids = list_child_ids(conn, parent_id, limit)
         found = load_jobs(conn, self._cache, ids)
-        return [found[one] for one in ids if one in found]
+        return [found[parent_id] for parent_id in ids if parent_id in found]
 
     @override
     @read_transaction
@@ -219,7 +219,7 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
     ) -> bool:
         """Update a job from its parents; return ``False`` if that has to be tried again."""
         job = load_jobs_by_id(tx.conn, self._statements, self._cache, [job_id]).get(job_id)
-        parents = [one.subject for one in links.load([job_id]).get(job_id, ())]
+        parents = [link.subject for link in links.load([job_id]).get(job_id, ())]
         if job is None or len(parents) != len(job.spec.after) or not parents:
             return True
         (view,) = load_job_views(tx.conn, [job], now)

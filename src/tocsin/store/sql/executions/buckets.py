@@ -45,7 +45,7 @@ def jobs_with_executions(
     within = [table.id >= min_id_at_time(since), table.id < min_id_at_time(until)]
     query = select(jobs.c.id).where(_oldest_id_query(within, state).is_not(None))
     parts = sorted_chunks(job_ids)
-    return {one for part in parts for one in conn.scalars(query.where(jobs.c.id.in_(part)))}
+    return {job_id for part in parts for job_id in conn.scalars(query.where(jobs.c.id.in_(part)))}
 
 
 def count_by_bucket(
@@ -72,8 +72,8 @@ def count_by_bucket(
         .cte("steps")
     )
     within = [executions.c.id >= steps.c.first_id, executions.c.id < steps.c.end_id]
-    some = _restrict_to_job(select(literal_column("1")), within, state).limit(limit)
-    count = select(func.count()).select_from(some.correlate(jobs, steps).subquery("counted"))
+    sample = _restrict_to_job(select(literal_column("1")), within, state).limit(limit)
+    count = select(func.count()).select_from(sample.correlate(jobs, steps).subquery("counted"))
     first = _oldest_id_query(within, state, steps)
     query = select(jobs.c.id, steps.c.start, count.scalar_subquery(), first)
     query = query.select_from(jobs.join(steps, true()))

@@ -43,15 +43,18 @@ class AttemptDescriber:
 
     def __init__(self, conn: Connection, cache: JobCache, runs: Sequence[Execution]) -> None:
         self._conn = conn
-        ids = (one.job_id for one in runs if one.attempts or one.deferred)
+        ids = (run.job_id for run in runs if run.attempts or run.deferred)
         self._jobs = load_jobs(conn, cache, ids)
-        self._open = load_last_attempts(conn, (one.id for one in runs if one.deferred))
+        self._open = load_last_attempts(conn, (run.id for run in runs if run.deferred))
 
     def find_attempt(self, execution: Execution, number: int | None = None) -> Attempt | None:
         """Return an attempt by its number; by default the open one, or else the last."""
         if number is None and (current := self._open.get(execution.id)):
             return attempt_so_far(current)
-        return next((one for one in execution.attempts[::-1] if number in {None, one.number}), None)
+        return next(
+            (attempt for attempt in execution.attempts[::-1] if number in {None, attempt.number}),
+            None,
+        )
 
     def describe(
         self, execution: Execution, attempt: Attempt, *, with_output: bool
@@ -91,7 +94,7 @@ def _may_be_edited(job: Job, since: int) -> bool:
 
 def describe_signals(conn: Connection, cache: JobCache, signals: Sequence[Signal]) -> list[Signal]:
     """Return the signals, each with the description of the attempt that it is about."""
-    ids = id_chunks(one.execution_id for one in signals if one.execution_id)
+    ids = id_chunks(signal.execution_id for signal in signals if signal.execution_id)
     rows = [row for part in ids for row in conn.execute(_BY_IDS, {"ids": part})]
     runs = {run.id: run for run in map(try_decode_execution, rows) if run is not None}
     describer = AttemptDescriber(conn, cache, list(runs.values()))
@@ -106,4 +109,4 @@ def describe_signals(conn: Connection, cache: JobCache, signals: Sequence[Signal
             signal, run, attempt, describer.describe(run, attempt, with_output=True)
         )
 
-    return [describe(one) for one in signals]
+    return [describe(signal) for signal in signals]

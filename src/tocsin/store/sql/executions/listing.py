@@ -107,12 +107,12 @@ def _scan_once(conn: Connection, query: ExecutionQuery) -> Page[Execution]:
         states = _WITH_ERROR if query.error_kind is not None else (None,)
     # Merge one indexed page per state, which is fast even for rare states.
     scans = [scan_state(conn, query, state) for state in states]
-    ends = [one.end for one in scans if one.end is not None]
+    ends = [scan.end for scan in scans if scan.end is not None]
     end = (min if query.ascending else max)(ends, default=None)
     rows = [
         row
-        for one in scans
-        for row in one.rows
+        for scan in scans
+        for row in scan.rows
         if end is None or (row[0] <= end if query.ascending else row[0] >= end)
     ]
     rows.sort(key=itemgetter(0), reverse=not query.ascending)
@@ -243,7 +243,7 @@ def select_in_index_order(
         found = found.where(order[0] >= low, order[0] <= high)
         if state is not None and condition is not None:
             found = found.where(_row.state == state.value)
-    return found.order_by(*(order if query.ascending else (one.desc() for one in order)))
+    return found.order_by(*(order if query.ascending else (column.desc() for column in order)))
 
 
 def _id_range(query: ExecutionQuery, through: str | None) -> tuple[str, str]:

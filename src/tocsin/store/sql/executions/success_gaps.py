@@ -99,16 +99,18 @@ def store_gap(conn: Connection, *, gap: Gap) -> None:
 def shorten_gaps(conn: Connection, ended: Sequence[Execution], now: Millis) -> None:
     """Make a gap begin after a run in it that has succeeded; ``now`` is 0 if they just ended."""
     late = [
-        one
-        for one in ended
-        if (now or one.finished_at or 0) - one.fire_time > LATE_SUCCESS
-        and one.state is State.SUCCEEDED
+        execution
+        for execution in ended
+        if (now or execution.finished_at or 0) - execution.fire_time > LATE_SUCCESS
+        and execution.state is State.SUCCEEDED
     ]
     with_gap = {
         job_id
-        for ids in sorted_chunks(one.job_id for one in late)
+        for ids in sorted_chunks(execution.job_id for execution in late)
         for job_id in conn.scalars(_JOBS_WITH_GAP, {"ids": ids})
     }
-    for job_id, run_id in sorted((one.job_id, one.id) for one in late if one.job_id in with_gap):
+    for job_id, run_id in sorted(
+        (execution.job_id, execution.id) for execution in late if execution.job_id in with_gap
+    ):
         around = (_gap.job_id == job_id, _gap.after_id < run_id, _gap.before_id > run_id)
         conn.execute(update(success_gaps).where(*around).values(after_id=run_id))

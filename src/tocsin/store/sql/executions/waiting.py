@@ -48,5 +48,9 @@ def lock_waiting_executions(conn: Connection, ids: Sequence[str]) -> list[Execut
 def omit_started(conn: Connection, runs: Sequence[Execution]) -> list[Execution]:
     """Leave out the locked runs that a node has claimed, or a worker has accepted."""
     claimed = sorted_chunks(run.id for run in runs if run.state is State.CLAIMED)
-    started = {one for ids in claimed for one in conn.scalars(_STARTED_AMONG, {"ids": ids})}
+    started = {
+        execution_id
+        for ids in claimed
+        for execution_id in conn.scalars(_STARTED_AMONG, {"ids": ids})
+    }
     return [run for run in runs if run.id not in started]

@@ -23,11 +23,19 @@ _UPDATE = update(job_deadlines).where(job_deadlines.c.job_id == bindparam("of"))
 
 def add_lost_periods(conn: Connection, executions: Sequence[Execution]) -> None:
     """Record skipped or cancelled runs, oldest first. A job's first loss sets its deadline."""
-    replaced = Counter(one.job_id for one in executions if was_replaced_by_newer_run(one))
-    first = {one.job_id: one for one in reversed(executions)}
+    replaced = Counter(
+        execution.job_id for execution in executions if was_replaced_by_newer_run(execution)
+    )
+    first = {execution.job_id: execution for execution in reversed(executions)}
     rows = [
-        _row(key, one.due, (one.finished_at or one.due) + GRACE, one.finished_at, replaced[key])
-        for key, one in sorted(first.items())
+        _row(
+            key,
+            execution.due,
+            (execution.finished_at or execution.due) + GRACE,
+            execution.finished_at,
+            replaced[key],
+        )
+        for key, execution in sorted(first.items())
     ]
     if rows:
         conn.execute(_upsert_statement(conn.dialect.name), rows)

@@ -159,7 +159,9 @@ def _find_by_last_result(
         if query.last_state in {None, state}:
             group = filters.narrow(LAST_STATE.is_not_distinct_from(state and state.value))
             scan = JobScan(order=order, filter=group, descending=query.descending)
-            found += [(rank, one) for (one,) in scan.find(conn, cursor[1:], size - len(found))]
+            found += [
+                (rank, job_id) for (job_id,) in scan.find(conn, cursor[1:], size - len(found))
+            ]
         cursor = ()
     return found
 

@@ -75,7 +75,7 @@ class JobScan:
         job_id, conditions = self.order.columns[-1], self.filter.conditions
         if job_id is not jobs.c.id:
             conditions = [self._select_job(jobs.c.id, job_id).scalar_subquery().is_not(None)]
-        within = [*self._beyond(after), *(~one for one in self._beyond(end))]
+        within = [*self._beyond(after), *(~condition for condition in self._beyond(end))]
         return indexed.with_only_columns(*self.order.columns).where(*within, *conditions)
 
     def _sort(

@@ -114,7 +114,7 @@ class SqlJobs(SqlLargeWrites, JobStore):
                 return taken
             # First, so that a concurrent request with the same key blocks and then finds it.
             store_request(conn, request)
-            rows = [job_row(one.job, one.written) for one in jobs]
+            rows = [job_row(job.job, job.written) for job in jobs]
             growth = sum(row[SIZE] for row in rows)
             added = count_by_namespace(jobs)
             for namespace in sorted(added):
@@ -153,16 +153,16 @@ class SqlJobs(SqlLargeWrites, JobStore):
                 if _is_store_failure(error):
                     raise
             else:
-                for one, outcome in zip(sets, outcomes, strict=True):
+                for batch, outcome in zip(sets, outcomes, strict=True):
                     if outcome is None:
-                        self._cache.put(_jobs_due_soon(one.jobs))
+                        self._cache.put(_jobs_due_soon(batch.jobs))
                 return outcomes
-        return [await self._create_single_batch(one, limits) for one in sets]
+        return [await self._create_single_batch(batch, limits) for batch in sets]
 
-    async def _create_single_batch(self, one: JobBatch, limits: StorageLimits) -> CreateOutcome:
+    async def _create_single_batch(self, batch: JobBatch, limits: StorageLimits) -> CreateOutcome:
         try:
             return await self.create_jobs(
-                one.jobs, limits=limits, request=one.request, audit=one.audit
+                batch.jobs, limits=limits, request=batch.request, audit=batch.audit
             )
         except Exception as error:  # noqa: BLE001  # returned to the batch's caller
             return error
@@ -298,11 +298,11 @@ CACHE_HORIZON = 10 * MINUTE
 
 def _jobs_due_soon(new: Sequence[NewJob]) -> list[Job]:
     return [
-        one.job
-        for one in new
-        if one.timer is not None
-        and one.timer.due_at - one.job.created_at < CACHE_HORIZON
-        and decoded_size(one.text) <= LARGE_SIZE
+        new_job.job
+        for new_job in new
+        if new_job.timer is not None
+        and new_job.timer.due_at - new_job.job.created_at < CACHE_HORIZON
+        and decoded_size(new_job.text) <= LARGE_SIZE
     ]
 
 

@@ -35,5 +35,5 @@ def select_by_each_tag_set(
     """For each tag set, yield a query for its job ids, and the conditions of the other sets."""
     tag_sets, job_id = required_tag_sets(query), job_tags.c.job_id
     for tags in tag_sets:
-        others = tag_conditions([one for one in tag_sets if one is not tags], job_id)
+        others = tag_conditions([other for other in tag_sets if other is not tags], job_id)
         yield select(job_id.label("id")).where(job_tags.c.tag.in_(tags)), others

@@ -67,7 +67,9 @@ def load_job_views(conn: Connection, found: Sequence[Job], now: Millis) -> list[
     ids = [job.id for job in found]
     fires = {row.job_id: row.fire_at for row in conn.execute(_FIRES, {"ids": ids})}
     newest = conn.scalars(_NEWEST, {"ids": ids, "before": min_id_at_time(now + 1)})
-    rows = conn.execute(_BY_IDS, {"ids": [one for one in newest if one is not None]})
+    rows = conn.execute(
+        _BY_IDS, {"ids": [execution for execution in newest if execution is not None]}
+    )
     last = {row.job_id: _skip_older_periods(conn, execution_from_row(row), now) for row in rows}
     failing = {row.job_id: row for row in conn.execute(_FAILING, {"ids": ids})}
     unfinished: dict[str, set[TriggerKind]] = {}

@@ -233,4 +233,4 @@ def _expired_ranges(
                 continue
             may_hold_last = spared_success is None and not is_deleted
             ranges.append(window._replace(first=first, end=end, may_hold_last=may_hold_last))
-    return sorted(ranges, key=lambda one: (one.job.id, one.first))
+    return sorted(ranges, key=lambda span: (span.job.id, span.first))

@@ -32,7 +32,9 @@ def list_monitors(conn: Connection, query: MonitorQuery) -> Page[MonitorWithStat
     if query.sort is MonitorSort.NAME:
         page = _page_query(conn, query)
         if query.healths:
-            page = page.where(or_(*(_health_condition(one, query.now) for one in query.healths)))
+            page = page.where(
+                or_(*(_health_condition(health, query.now) for health in query.healths))
+            )
         if query.cursor is not None:
             page = page.where(monitors.c.name > _read_cursor_text(query.cursor, 0))
         rows = conn.execute(page.order_by(monitors.c.name).limit(query.limit + 1)).all()
@@ -69,7 +71,11 @@ def _list_monitors_by_health(conn: Connection, query: MonitorQuery) -> Page[Moni
 
 
 def _decode_rows(rows: Iterable[Any]) -> list[MonitorWithState]:
-    return [one for one in map(try_decode_monitor, rows) if isinstance(one, MonitorWithState)]
+    return [
+        current
+        for current in map(try_decode_monitor, rows)
+        if isinstance(current, MonitorWithState)
+    ]
 
 
 def count_monitors(
@@ -103,7 +109,7 @@ def _page_query(conn: Connection, query: MonitorQuery) -> Select[Any]:
         page = page.where(_tag_condition(monitor_tags.c.tag == sanitize_text(name)))
     if query.any_tags is not None:
         page = page.where(
-            _tag_condition(monitor_tags.c.tag.in_([sanitize_text(one) for one in query.any_tags]))
+            _tag_condition(monitor_tags.c.tag.in_([sanitize_text(tag) for tag in query.any_tags]))
         )
     if query.text:
         page = page.where(contains_text(conn, monitors.c.search, query.text))

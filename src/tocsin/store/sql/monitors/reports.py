@@ -26,7 +26,7 @@ def add_reports(
     """Store monitor reports, and return ``counts`` increased by each monitor's new reports."""
     if not new:
         return {}
-    statements.insert_reports(conn, [report_row(of, one) for of, one in new])
+    statements.insert_reports(conn, [report_row(of, report) for of, report in new])
     bodies = [
         {"monitor_id": monitor_id, "id": report.id, "body": report.body}
         for monitor_id, report in new

@@ -43,7 +43,7 @@ class _ReportData(msgspec.Struct, omit_defaults=True, rename={"client_time": "to
 
 _REPORT = StructCodec(_ReportData)
 _data_of = attrgetter(*_ReportData.__struct_fields__)
-_ORIGINS = {one.value: one for one in MonitorOrigin}
+_ORIGINS = {origin.value: origin for origin in MonitorOrigin}
 
 MONITOR_STATE = StructCodec(MonitorState)
 TRANSITION = Codec(Transition)

@@ -142,12 +142,12 @@ class SqlMonitors(StoreBase, MonitorStore):
     def find_by_ping_ids(
         self, conn: Connection, ping_ids: Sequence[str]
     ) -> Sequence[MonitorWithState | StoreCorrupt | None]:
-        matches = monitors.c.ping_id.in_([one for one in ping_ids if is_id(one)])
+        matches = monitors.c.ping_id.in_([ping_id for ping_id in ping_ids if is_id(ping_id)])
         found = {
             row.ping_id: try_decode_monitor(row)
             for row in conn.execute(FIND_MONITORS.where(matches)).all()
         }
-        return [found.get(one) for one in ping_ids]
+        return [found.get(ping_id) for ping_id in ping_ids]
 
     @override
     @read_transaction

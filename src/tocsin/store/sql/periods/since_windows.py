@@ -161,7 +161,7 @@ def _load_covered(
             last = first_window_start(job, load_successes_since(conn, job_id), has_run)
         covered[job_id] = find_first_start(reader, job, last, before)
     insert_new_rows(
-        conn, job_windows, [{"job_id": one, "covered_until": covered[one]} for one in new]
+        conn, job_windows, [{"job_id": job_id, "covered_until": covered[job_id]} for job_id in new]
     )
     return covered
 

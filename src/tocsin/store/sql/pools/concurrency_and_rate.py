@@ -309,11 +309,13 @@ class PoolAdmission:
         pools = {row.execution_id: key for key, rows in heads.items() for row in rows}
         if not (waiters := [row for rows in heads.values() for row in rows]):
             return {}
-        rows = conn.execute(_LOCK_WAITERS, {"ids": [one.execution_id for one in waiters]})
+        rows = conn.execute(_LOCK_WAITERS, {"ids": [waiter.execution_id for waiter in waiters]})
         locked = {row.id: row for row in rows}
-        queued = [locked[one.execution_id] for one in waiters if one.execution_id in locked]
+        queued = [
+            locked[waiter.execution_id] for waiter in waiters if waiter.execution_id in locked
+        ]
         # A job that is being edited is skipped, so that its old definition does not run.
-        job_ids = sorted({one.job_id for one in waiters})
+        job_ids = sorted({waiter.job_id for waiter in waiters})
         versions = {row.id: row.version for row in conn.execute(_LOCK_JOBS, {"ids": job_ids})}
         definitions, whole, _ = self._budget.load(versions, queued, from_pools=True)
         by_id = {row[0]: row for row in whole}

@@ -163,8 +163,8 @@ def list_entries(conn: Connection, key: PoolKey, limit: int, *, waiting: bool) -
         _WAITERS if waiting else _HOLDERS, {"space": key[0], "name": key[1], "limit": limit}
     )
     return [
-        PoolEntry(execution_id=one, job_id=job_id, job_name=name, since=since)
-        for one, job_id, name, since in rows
+        PoolEntry(execution_id=execution_id, job_id=job_id, job_name=name, since=since)
+        for execution_id, job_id, name, since in rows
     ]
 
 
@@ -232,7 +232,7 @@ def move_to_pool(
         return live
     # Otherwise a retry would be claimed, and so enter the queue, before it is due.
     mark_exact(conn, (run.id for run in live if not run.exact))
-    running = {one.id: one for one in live if one.state is State.CLAIMED}
+    running = {execution.id: execution for execution in live if execution.state is State.CLAIMED}
     for ids in sorted_chunks(running):
         for stored_id in conn.scalars(
             select(entry.execution_id).where(entry.execution_id.in_(ids))

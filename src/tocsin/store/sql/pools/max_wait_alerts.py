@@ -53,7 +53,7 @@ class PoolWaits:
         if key not in self._explanations:
             holders = list_entries(self._conn, key, SHOWN_HOLDERS, waiting=False)
             reason = load_wait_reason(self._conn, key, self._now)
-            self._explanations[key] = describe_wait(reason, [one.job_name for one in holders])
+            self._explanations[key] = describe_wait(reason, [holder.job_name for holder in holders])
         return self._explanations[key]
 
     def waiting_since(self, execution_ids: Sequence[str]) -> dict[str, Millis]:

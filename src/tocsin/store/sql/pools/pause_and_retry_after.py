@@ -36,8 +36,8 @@ def hold_pools(conn: Connection, holds: Mapping[str, Millis]) -> None:
     ends: dict[PoolKey, Millis] = {}
     query = select(entry.execution_id, entry.namespace, entry.pool)
     for ids in id_chunks(holds):
-        for one, namespace, pool in conn.execute(query.where(entry.execution_id.in_(ids))):
-            ends[namespace, pool] = max(holds[one], ends.get((namespace, pool), 0))
+        for execution_id, namespace, pool in conn.execute(query.where(entry.execution_id.in_(ids))):
+            ends[namespace, pool] = max(holds[execution_id], ends.get((namespace, pool), 0))
     for key, until in sorted(ends.items()):
         _ensure_row(conn, key)
         conn.execute(

@@ -64,8 +64,8 @@ def merge_daily_counts(conn: Connection, counts: DailyCounts) -> list[DayRow]:
     weeks: set[tuple[str, int, Day]] = set()
     for (namespace, day), subjects in counts.items():
         shards: dict[int, CountsBySubject] = defaultdict(dict)
-        for key, one in subjects.items():
-            shards[_SHARDS[key[-1]]][key] = one
+        for key, subject in subjects.items():
+            shards[_SHARDS[key[-1]]][key] = subject
         found = conn.execute(_ONE_DAY, {"on": day, "of": namespace, "shards": [*shards]})
         stored = {row.shard: row.data for row in found}
         for shard, new in shards.items():

@@ -69,19 +69,19 @@ def _build_records(
     for part in sorted_chunks(state.id for state in states):
         for incident_id, data in conn.execute(_SUBJECTS, {"ids": part}).all():
             subjects[incident_id] += SUBJECT.load_readable([data])
-    ids = {one.id for listed in subjects.values() for one in listed}
+    ids = {subject.id for listed in subjects.values() for subject in listed}
     # A one-off job leaves no label when it is purged.
     one_offs = find_one_off_tags(conn, statements, ids)
     named = find_labels(conn, statements, ids).keys() - one_offs.keys()
     records = {}
     for state in states:
-        if any(one.kind is SubjectKind.COMPONENT for one in subjects[state.id]):
+        if any(subject.kind is SubjectKind.COMPONENT for subject in subjects[state.id]):
             continue  # Reports are about jobs and monitors.
-        own = [one.id for one in subjects[state.id] if one.id in named]
+        own = [subject.id for subject in subjects[state.id] if subject.id in named]
         groups = {
-            group_key(state.namespace, one.tags)
-            for one in subjects[state.id]
-            if one.id not in named
+            group_key(state.namespace, subject.tags)
+            for subject in subjects[state.id]
+            if subject.id not in named
         }
         opened, offset = state.opened_at, state.relapse_offset
         acknowledged = state.first_acknowledged_at or state.acknowledged_at

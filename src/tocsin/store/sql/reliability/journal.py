@@ -45,7 +45,9 @@ def append_results(
     """Add newly finished executions to the journal."""
     if groups := group_results(ended, cached):
         # An execution ends once, unless the clock was set back and it ran again.
-        first = min((one for one in ended if one.finished_at is not None), key=_FIRE_TIME)
+        first = min(
+            (execution for execution in ended if execution.finished_at is not None), key=_FIRE_TIME
+        )
         row_id = f"{first.id}/{first.finished_at}"
         statements.append_journal(conn, (row_id, first.fire_time, len(ended), _GROUPS.dump(groups)))
 
@@ -68,7 +70,9 @@ def read_journal(
     size, first_second = 0, since // SECOND
     while rows := conn.execute(_PAGE, {"after": ids[-1] if ids else ""}).all():
         for row_id, row_size, data in rows:
-            groups += (one for one in _GROUPS.try_load(data) or () if one.second >= first_second)
+            groups += (
+                group for group in _GROUPS.try_load(data) or () if group.second >= first_second
+            )
             ids.append(row_id)
             size += row_size
             if limit is not None and size >= limit:
@@ -81,7 +85,7 @@ def sum_result_groups(
 ) -> DailyCounts:
     """Sum execution results into daily counts per job; one-off jobs are grouped by their tags."""
     unresolved = [group for group in groups if not group.resolved]
-    tags = find_one_off_tags(conn, statements, (job for one in unresolved for job in one.jobs))
+    tags = find_one_off_tags(conn, statements, (job for group in unresolved for job in group.jobs))
     for group in unresolved:
         group.jobs = [
             group_key(group.namespace, tags[job]) if job in tags else job for job in group.jobs

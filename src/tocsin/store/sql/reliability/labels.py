@@ -90,9 +90,9 @@ def find_labels(
     for part in sorted_chunks(ids):
         rows = statements.load_jobs(conn, part)
         found.update((key, label) for key, label, _ in _job_labels(rows))
-        if rest := [one for one in part if one not in found]:
+        if rest := [subject_id for subject_id in part if subject_id not in found]:
             found.update(_monitor_labels(conn, rest, deleted=False))
-        if rest := [one for one in rest if one not in found]:
+        if rest := [subject_id for subject_id in rest if subject_id not in found]:
             for key, data in conn.execute(_DELETED, {"ids": rest}):
                 if (label := _LABEL.try_load(data)) is not None:
                     found[key] = label

@@ -89,7 +89,9 @@ class SqlReliability(StoreBase, ReliabilityStore):
             builder.add_days(of, tables, weeks)
         _, journal = read_journal(conn, progress.journal_since or 0)
         journal = [
-            one for one in journal if namespace in {None, one.namespace} and one.day in both.days
+            entry
+            for entry in journal
+            if namespace in {None, entry.namespace} and entry.day in both.days
         ]
         conditions = [] if namespace is None else [monitors.c.namespace == namespace]
         conditions += [] if subject is None else [monitors.c.id == subject]

@@ -64,9 +64,13 @@ def load_runs(
     definitions = load_jobs_for_rows(conn, statements, cache, rows)
     by_id = {row.id: execution_from_row(row) for row in rows}
     runs = (
-        DeferredRun(attempt=one, execution=by_id[one.execution_id], job=definitions.get(one.job_id))
-        for one in attempts
-        if one.execution_id in by_id
+        DeferredRun(
+            attempt=attempt,
+            execution=by_id[attempt.execution_id],
+            job=definitions.get(attempt.job_id),
+        )
+        for attempt in attempts
+        if attempt.execution_id in by_id
     )
     return [run for run in runs if end_if_superseded(run) is run]
 
@@ -116,11 +120,13 @@ def write_runs(
             add_signals(tx, after.signals, now=now)
         changed = [] if execution.state is before.execution.state else [execution]
         updates.append(RunUpdate(run=replace(after, signals=(), output=()), changed=changed))
-    finished_jobs = (one.run.job for one in updates if one.changed and not one.run.execution.live)
+    finished_jobs = (
+        update.run.job for update in updates if update.changed and not update.run.execution.live
+    )
     for job_id in {job.id for job in finished_jobs if job and job.spec.target.overlaps_per_worker}:
         open_queued_runs(tx.conn, tx.statements, job_id)
-    ended = [execution for one in updates for execution in one.changed]
+    ended = [execution for update in updates for execution in update.changed]
     # A run is skipped here only in favour of another one.
-    running = {one.job_id for one in ended if one.state is State.SKIPPED}
+    running = {execution.job_id for execution in ended if execution.state is State.SKIPPED}
     record_outcomes(tx, ended, running=running, limits=tx.cache.limits, now=now)
     return updates

@@ -98,7 +98,7 @@ def _record_results(
         still_down = down & behind | find_still_overdue(
             tx, down - behind, at, any_job=limits.has_skip_limit
         )
-        delayed = {key: one for key, one in delayed.items() if key not in still_down}
+        delayed = {key: subject for key, subject in delayed.items() if key not in still_down}
         recovered = sorted(down - still_down - delayed.keys())
         signals += [recovery_signal(last[job_id]) for job_id in recovered]
     return [*signals, *delayed.values()]

@@ -142,7 +142,7 @@ def take_first_waits(conn: Connection, runs: Mapping[str, str], limit: int) -> d
 
 def _find(conn: Connection, query: Any, ids: Iterable[str]) -> set[str]:
     parts = sorted_chunks(ids)
-    return {one for part in parts for one in conn.scalars(query, {"ids": part})}
+    return {job_id for part in parts for job_id in conn.scalars(query, {"ids": part})}
 
 
 class WaitResolver:
@@ -174,7 +174,7 @@ class WaitResolver:
             elif decision.outcome is not Outcome.WAIT:
                 changed.append(self._skip(run, decision))
         self._write(changed)
-        record_outcomes(self._tx, [one for one in changed if not one.live])
+        record_outcomes(self._tx, [execution for execution in changed if not execution.live])
 
     def update(self, ids: Collection[str]) -> None:
         """Release the executions that can start, and store what wakes the others.
@@ -310,7 +310,7 @@ class WaitResolver:
         """Cancel a job's runs in favour of a newer one; return whether any has yet to end."""
         conn = self._conn
         unfinished = lock_unfinished_executions(conn, job_id, MAX_REPLACED)
-        others = [one for one in unfinished.runs if not one.awaits_parents]
+        others = [run for run in unfinished.runs if not run.awaits_parents]
         ended = write_cancellations(
             conn, filter(is_replaceable, others), Reason.REPLACED, self._now
         )
@@ -326,26 +326,26 @@ class WaitResolver:
 
     def _trace(self, unmet: Sequence[Need]) -> tuple[str, ...]:
         """Return the ids of parents, followed by those of what they wait for in turn."""
-        causes = level = [one.id for one in unmet]
+        causes = level = [need.id for need in unmet]
         while level and len(causes) < MAX_CAUSES:
             awaited = self._conn.scalars(_AWAITED, {"ids": level})
-            level = [one for one in awaited if one not in causes]
+            level = [parent_id for parent_id in awaited if parent_id not in causes]
             causes = [*causes, *level]
         return tuple(causes)
 
     def _write(self, changed: Sequence[Execution]) -> None:
         rows = [
             {
-                "id": one.id,
-                "state": one.state.value,
-                "reason": None if one.reason is None else one.reason.value,
-                "queued": one.queued,
-                "due": one.due,
-                "available_at": one.available_at,
-                "finished_at": one.finished_at,
-                "context": context_to_text(one.context),
+                "id": execution.id,
+                "state": execution.state.value,
+                "reason": None if execution.reason is None else execution.reason.value,
+                "queued": execution.queued,
+                "due": execution.due,
+                "available_at": execution.available_at,
+                "finished_at": execution.finished_at,
+                "context": context_to_text(execution.context),
             }
-            for one in changed
+            for execution in changed
         ]
         update_rows(self._conn, executions, rows)
         self._changes.executions += changed

@@ -26,13 +26,13 @@ def answer_requests(
     ``load_job_runs`` returns the open runs of a job.
     """
     runs = {_key(run): run for run in locked}
-    requests = [one for one in requests if (one.execution_id, one.number) in runs]
+    requests = [request for request in requests if (request.execution_id, request.number) in runs]
     if not requests:
         return {}
     exclusive = {key for key, run in runs.items() if overlap_per_runner(run) is not Overlap.ALLOW}
     # A runner's key or labels may have changed while its request waited. The lock keeps it from
     # getting two runs of an exclusive job through different nodes.
-    runners = load_runners(conn, {one.key_hash for one in requests}, lock=bool(exclusive))
+    runners = load_runners(conn, {request.key_hash for request in requests}, lock=bool(exclusive))
     job_runs, registered = cache(load_job_runs), cache(lambda at: load_namespace_runners(conn, at))
     answered = []
     for request in requests:
@@ -43,8 +43,8 @@ def answer_requests(
         others = []
         if key in exclusive:
             job_id = run.attempt.job_id
-            known = {_key(one): one for one in job_runs(job_id)} | runs
-            others = [one for one in known.values() if one.attempt.job_id == job_id]
+            known = {_key(run): run for run in job_runs(job_id)} | runs
+            others = [run for run in known.values() if run.attempt.job_id == job_id]
             others.remove(run)
         opens = run.attempt.phase is Phase.WAITING and is_for_all_runners(run)
         matching = registered(runner.namespace) if opens else ()

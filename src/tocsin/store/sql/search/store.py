@@ -83,7 +83,7 @@ class SqlSearch(StoreBase, SearchStore):
             order.append(~and_(*map(source.has_in_name, query.terms)))
         order += [func.length(row.name), row.name, row.namespace]
         found = conn.execute(best.order_by(*order).limit(query.limit)).all()
-        return [_build_hit(query.kind, one) for one in found]
+        return [_build_hit(query.kind, row) for row in found]
 
     @override
     @read_transaction
@@ -105,13 +105,15 @@ class SqlSearch(StoreBase, SearchStore):
             .group_by(source.tag)
             .order_by(func.count().desc(), source.tag)
         )
-        return {one[0]: one[1] for one in conn.execute(counted.limit(limit))}
+        return {row[0]: row[1] for row in conn.execute(counted.limit(limit))}
 
 
 def _has_mostly_other_tags(conn: Connection, namespaces: Sequence[str] | None) -> bool:
     """Whether most job tags belong to deleted jobs or other namespaces."""
     counts = load_storage_usage(conn).by_namespace
-    searched = sum(counts.get(one, 0) for one in (counts if namespaces is None else namespaces))
+    searched = sum(
+        counts.get(namespace, 0) for namespace in (counts if namespaces is None else namespaces)
+    )
     return not has_at_most(conn, select(job_tags.c.tag), TAGS_PER_JOB * searched)
 
 
@@ -122,7 +124,7 @@ def _matches_any_pattern(
         "_".join(re.sub(r"([/%_])", r"/\1", sanitize_text(part)) for part in parts)
         for parts in patterns
     )
-    return or_(*(column.like(f"%{one}%", escape="/") for one in escaped))
+    return or_(*(column.like(f"%{word}%", escape="/") for word in escaped))
 
 
 def _build_hit(kind: SubjectKind, row: Any) -> SearchHit:

@@ -145,13 +145,16 @@ def _insert_monitors(
     new = new[: max(0, limit - count)]
     wanted = [current.monitor for current in new]
     require_current_calendars(
-        conn, [(each.namespace, each.spec.schedule) for each in wanted if each.spec.schedule]
+        conn,
+        [(monitor.namespace, monitor.spec.schedule) for monitor in wanted if monitor.spec.schedule],
     )
     insert_new_rows(conn, monitors, [monitor_row(monitor) for monitor in wanted])
     stored = select(monitors.c.id).where(monitors.c.id.in_([monitor.id for monitor in wanted]))
     ids = set(conn.scalars(stored))
     added = [current for current in new if current.monitor.id in ids]
-    insert_new_rows(conn, monitor_tags, [row for each in added for row in tag_rows(each.monitor)])
+    insert_new_rows(
+        conn, monitor_tags, [row for current in added for row in tag_rows(current.monitor)]
+    )
     states = [
         {"monitor_id": current.monitor.id, "reports": 0, **state_row(current.state)}
         for current in added
