@@ -9,7 +9,7 @@ import httpx
 
 from tests.support.process import WAIT_TIMEOUT
 from tocsin import Client
-from tocsin.client.sources.inventory import InventorySender
+from tocsin.client.sources.inventory import Inventory, InventorySender
 
 ENTRIES = [{"key": "b"}, {"key": "a"}]
 
@@ -70,7 +70,7 @@ def test_only_the_applications_own_requests_are_in_its_log(caplog):
     assert ["shop.test" in message for message in caplog.messages] == [True]
 
 
-def test_tick_returns_while_the_server_hangs_and_lists_once_per_interval():
+def test_tick_returns_while_the_server_hangs_and_lists_once_per_interval_in_a_thread():
     arrived, released, listings = threading.Event(), threading.Event(), []
 
     def respond(request):
@@ -80,7 +80,7 @@ def test_tick_returns_while_the_server_hangs_and_lists_once_per_interval():
 
     sender = sender_to(respond)
     for _ in range(2):
-        sender.tick(lambda: listings.append(1) or ENTRIES)
+        sender.tick(lambda: listings.append(threading.current_thread().name) or Inventory(ENTRIES))
         assert arrived.wait(WAIT_TIMEOUT)
     released.set()
-    assert listings == [1]
+    assert listings == ["tocsin-source"]

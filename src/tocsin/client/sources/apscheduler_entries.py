@@ -37,19 +37,28 @@ def is_one_off(job: Any) -> bool:
     return isinstance(job.trigger, DateTrigger)
 
 
+def has_generated_id(job: Any) -> bool:
+    """Whether APScheduler has chosen the job's id."""
+    return re.fullmatch(r"[0-9a-f]{32}", job.id) is not None
+
+
 def assign_keys(jobs: Sequence[Any]) -> dict[str, str]:
     """Map job ids to keys. A generated id changes at each start, so the job's name replaces it."""
     keys = {job.id: job.id for job in jobs}
-    generated = [job for job in jobs if re.fullmatch(r"[0-9a-f]{32}", job.id)]
+    generated = [job for job in jobs if has_generated_id(job)]
+    alike = Counter((job.name, str(job.trigger)) for job in generated)
+
+    def stable_order(job: Any) -> tuple[str, str, str]:
+        # `repr` runs the application's code, such as a query, so it only breaks ties.
+        is_tied = alike[job.name, str(job.trigger)] > 1
+        arguments = repr((job.args, job.kwargs)) if is_tied else ""
+        return str(job.trigger), re.sub(r" at 0x\w+", "", arguments), job.id
+
     uses = Counter(keys.values())
-    for job in sorted(generated, key=_stable_order):
+    for job in sorted(generated, key=stable_order):
         uses[job.name] += 1
         keys[job.id] = job.name if uses[job.name] == 1 else f"{job.name} #{uses[job.name]}"
     return keys
-
-
-def _stable_order(job: Any) -> tuple[str, str, str]:
-    return str(job.trigger), re.sub(r" at 0x\w+", "", repr((job.args, job.kwargs))), job.id
 
 
 def build_job_entry(job: Any, key: str) -> Entry:

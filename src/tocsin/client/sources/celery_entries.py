@@ -1,11 +1,17 @@
-"""The inventory of Celery beat, with its own scheduler, django-celery-beat or RedBeat."""
+"""The inventory of Celery beat, with its own scheduler, django-celery-beat or RedBeat.
 
+A scheduler's ``schedule`` is no plain attribute. django-celery-beat saves and disables entries when
+it is read, and RedBeat removes them. This module reads their stores instead, and changes nothing.
+"""
+
+import inspect
 import math
 from collections.abc import Callable, Iterator, Mapping
 from datetime import datetime, timedelta, timezone, tzinfo
 from functools import lru_cache, partial
 from typing import Any
 
+from celery.beat import PersistentScheduler, Scheduler
 from celery.schedules import maybe_schedule
 
 from .inventory import Entry
@@ -15,24 +21,69 @@ from .schedules import Schedule, build_entry, every, listed, oncalendar
 HOUR = timedelta(hours=1)
 
 
-def list_entries(scheduler: Any) -> list[Entry]:
-    """List the store and ``beat_schedule``: an entry that the store has lost must alert."""
-    packages = {base.__module__.partition(".")[0] for base in type(scheduler).__mro__}
-    if "django_celery_beat" in packages:
-        stored = _list_django(scheduler)
-    elif "redbeat" in packages:
-        stored = _list_redbeat(scheduler)
-    else:
-        stored = (
-            _build(scheduler.app, entry.name, vars(entry), partial(translate, entry.schedule))
-            for entry in scheduler.schedule.values()
+class BeatReader:
+    """Lists the entries of one scheduler. Only ``list_entries`` may run outside beat's loop."""
+
+    def __init__(self, scheduler: Any) -> None:
+        self._scheduler = scheduler
+        packages = {base.__module__.partition(".")[0] for base in type(scheduler).__mro__}
+        self._list_store: Callable[[Any], Iterator[Entry]] | None = None
+        if "django_celery_beat" in packages:
+            self._list_store = _list_django
+        elif "redbeat" in packages:
+            self._list_store = _list_redbeat
+        self._loaded: Mapping[str, Any] | None = None
+        self._sent: dict[str, Any] = {}
+
+    @property
+    def can_list(self) -> bool:
+        """Whether all entries are known, which for an unknown scheduler takes a tick at least."""
+        return self._list_store is not None or self._loaded is not None
+
+    def observe_schedule(self) -> None:
+        """Note the entries that beat has in memory, without running a ``schedule`` of its own."""
+        scheduler = self._scheduler
+        if self._list_store is None:
+            found = inspect.getattr_static(scheduler, "schedule", None)
+            if isinstance(found, dict) or found in (
+                Scheduler.schedule,
+                PersistentScheduler.schedule,
+            ):
+                self._loaded = scheduler.schedule
+            else:  # Celery's `tick` keeps this copy of the schedule up to date.
+                self._loaded = getattr(scheduler, "old_schedulers", None)
+
+    def observe_sent(self, entry: Any) -> None:
+        """Note an entry that beat sends, in case there is no other way to know of it."""
+        if not self.can_list:
+            self._sent[entry.name] = entry
+
+    def list_entries(self) -> tuple[list[Entry], str | None]:
+        """Return the entries, and why some may be missing.
+
+        They include ``beat_schedule``, because an entry that the store has lost must alert.
+        """
+        app = self._scheduler.app
+        app.set_current()  # This is per thread. A schedule without an application uses its zone.
+        if self._list_store is not None:
+            stored = self._list_store(self._scheduler)
+        else:
+            known = self._sent if self._loaded is None else self._loaded
+            stored = (
+                _build(app, entry.name, vars(entry), partial(translate, entry.schedule))
+                for entry in list(known.values())
+            )
+        entries = {entry["key"]: entry for entry in stored}
+        for name, fields in list(app.conf.beat_schedule.items()):
+            if (key := entry_key(name, fields.get("task"))) not in entries:
+                entries[key] = _build(
+                    app, name, fields, partial(_translate_configured, fields, app)
+                )
+        trouble = (
+            f"the scheduler {type(self._scheduler).__name__} cannot be listed, so entries outside "
+            "beat_schedule are monitored only once this process has sent them"
         )
-    entries = {entry["key"]: entry for entry in stored}
-    for name, fields in scheduler.app.conf.beat_schedule.items():
-        if (key := entry_key(name, fields.get("task"))) not in entries:
-            configured = partial(_translate_configured, fields, scheduler.app)
-            entries[key] = _build(scheduler.app, name, fields, configured)
-    return list(entries.values())
+        return list(entries.values()), None if self.can_list else trouble
 
 
 def entry_key(name: str, task: str | None) -> str:
@@ -48,7 +99,8 @@ def _build(
     entry = dict(build_entry(key, schedule, enabled=fields.get("enabled", True)))
     if key != name:
         entry["former_hash"] = short_hash(name)
-    expires = options.get("expires") or getattr(app.tasks.get(fields.get("task")), "expires", None)
+    task = app._tasks.get(fields.get("task"))  # `app.tasks` would finalize the application.
+    expires = options.get("expires") or getattr(task, "expires", None)
     # Both count from the sending. A date is no limit for each run.
     limits = [each for each in (expires, options.get("countdown")) if isinstance(each, int | float)]
     if 0 < (wait := max(limits, default=0)) < math.inf:
@@ -106,22 +158,30 @@ def _find_last_setback(zone: tzinfo, hours_since_epoch: int) -> datetime | None:
 
 
 def _translate_configured(fields: Any, app: Any) -> Schedule:
-    return translate(maybe_schedule(fields["schedule"], app=app))
+    # `maybe_schedule` would bind the application's own schedule object to `app`.
+    given = fields["schedule"]
+    is_interval = isinstance(given, int | float | timedelta)
+    return translate(maybe_schedule(given, app=app) if is_interval else given)
 
 
 def _list_django(scheduler: Any) -> Iterator[Entry]:
     # `scheduler.schedule` omits entries that are disabled or not due within hours.
-    rows = scheduler.Model.objects.filter(one_off=False)
+    from django.db import connections  # type: ignore[import-untyped]
+
+    query = scheduler.Model.objects.filter(one_off=False)
     # A subclass may have a model of its own, with fewer fields, or text in place of relations.
     relations = {field.name for field in scheduler.Model._meta.fields if field.is_relation}
-    for row in rows.select_related(*relations & {"interval", "crontab", "solar"}):
-        ends_at = getattr(row, "expires", None)
-        fields = {
-            "task": row.task,
-            "enabled": row.enabled and (ends_at is None or _is_future(ends_at)),
-            "options": {"expires": getattr(row, "expire_seconds", None)},
-        }
-        yield _build(scheduler.app, row.name, fields, partial(_translate_row, row))
+    try:
+        for row in query.select_related(*relations & {"interval", "crontab", "solar"}):
+            ends_at = getattr(row, "expires", None)
+            fields = {
+                "task": row.task,
+                "enabled": row.enabled and (ends_at is None or _is_future(ends_at)),
+                "options": {"expires": getattr(row, "expire_seconds", None)},
+            }
+            yield _build(scheduler.app, row.name, fields, partial(_translate_row, row))
+    finally:
+        connections.close_all()  # These are the connections of this thread only.
 
 
 def _translate_row(row: Any) -> Schedule | None:
@@ -141,7 +201,7 @@ def _list_redbeat(scheduler: Any) -> Iterator[Entry]:
     from redbeat.schedulers import get_redis
 
     redis = get_redis(scheduler.app)
-    with redis.pipeline() as pipeline:
+    with redis.pipeline(transaction=False) as pipeline:  # A transaction would delay beat.
         for key in redis.zrange(scheduler.app.redbeat_conf.schedule_key, 0, -1):
             pipeline.hget(key, "definition")
         definitions = pipeline.execute()

@@ -1,5 +1,6 @@
 """Celery as a source: beat sends the inventory and marks its messages, and workers report them."""
 
+import time
 import uuid
 from collections import deque
 from collections.abc import Callable
@@ -11,7 +12,7 @@ from celery import signals
 from celery.exceptions import Ignore, Reject, Retry, Terminated, TimeLimitExceeded, WorkerLostError
 
 from . import celery_tracing
-from .celery_entries import entry_key, is_one_off, list_entries
+from .celery_entries import BeatReader, entry_key, is_one_off
 from .celery_marks import ENTRY_HEADER, Mark
 from .celery_tracing import Effects
 from .runs import NEVER_AWAITED, Run, describe_error, errors_logged
@@ -55,18 +56,34 @@ class CeleryHooks:
         conf = self._app.conf
         broker = f"{conf.broker_write_url} {conf.task_default_queue}"
         self._environment = self._source.identify_environment(broker)
-        send_inventory = self._source.start(
-            "celery", self._environment, partial(list_entries, scheduler)
+        reader = BeatReader(scheduler)
+        send_inventory = partial(
+            self._source.create_sender("celery", self._environment).tick,
+            lambda: self._source.build_inventory(*reader.list_entries()),
         )
+        tick_due_at = time.monotonic()
+        with errors_logged():
+            reader.observe_schedule()
 
         def tick_and_send(*args: Any, **kwargs: Any) -> Any:
-            send_inventory()  # The server must know this environment before its first run.
-            wait = tick(*args, **kwargs)
-            return min(wait or 0, send_inventory())
+            nonlocal tick_due_at
+            if reader.can_list:
+                send_inventory()  # The server must know this environment before its first run.
+            # Beat also wakes for the inventory. A tick then would load and send entries earlier.
+            if time.monotonic() >= tick_due_at:
+                wait = tick(*args, **kwargs)
+                tick_due_at = time.monotonic() + (wait or 0)
+                with errors_logged():
+                    reader.observe_schedule()
+            return max(0, min(send_inventory(), tick_due_at - time.monotonic()))
 
         def apply_marked(entry: Any, *args: Any, **kwargs: Any) -> Any:
-            key = entry_key(entry.name, entry.task)
-            if is_one_off(entry) or not self._source.includes(key):
+            key = None
+            with errors_logged():
+                if not is_one_off(entry):
+                    reader.observe_sent(entry)
+                    key = entry_key(entry.name, entry.task)
+            if key is None or not self._source.includes(key):
                 return apply_async(entry, *args, **kwargs)
             token = _sending.set(entry)
             try:

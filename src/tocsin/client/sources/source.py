@@ -1,12 +1,12 @@
 """What every adapter needs: a source's name, its settings and the client."""
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from typing import Any
 
 from .._sync.client import Client
-from .inventory import Entry, InventorySender, is_excluded
+from .inventory import Entry, Inventory, InventorySender, is_excluded
 from .runs import Run, short_hash
 
 
@@ -29,21 +29,17 @@ class Source:
         """Return what distinguishes this deployment's scheduler from another with the same code."""
         return short_hash(f"{self.client._transport._headers.get('Authorization')} {broker}")
 
-    def start(
-        self, kind: str, environment: str, list_entries: Callable[[], Sequence[Entry]]
-    ) -> Callable[[], float]:
-        """Begin an instance; return its ``InventorySender.tick``."""
-
-        def list_included() -> list[Entry]:
-            return [
-                {**self.fields, **each} for each in list_entries() if self.includes(each["key"])
-            ]
-
+    def create_sender(self, kind: str, environment: str) -> InventorySender:
+        """Begin an instance."""
         put = partial(self.client.request, "PUT")
-        sender = InventorySender(
+        return InventorySender(
             put, self.name, kind, interval=self.interval, environment=environment
         )
-        return partial(sender.tick, list_included)
+
+    def build_inventory(self, entries: Sequence[Entry], trouble: str | None) -> Inventory:
+        """Return the monitored entries, each with the fields for all."""
+        included = [{**self.fields, **entry} for entry in entries if self.includes(entry["key"])]
+        return Inventory(included, trouble)
 
     def run(self, key: str, run_id: str, environment: str, part: str = "") -> Run:
         """Return a run of an entry, which the scheduler of ``environment`` has sent."""

@@ -8,7 +8,7 @@ from celery.schedules import crontab
 from django.conf import settings
 from django.db import connection, models
 
-from tocsin.client.sources.celery_entries import list_entries
+from tocsin.client.sources.celery_entries import BeatReader
 
 settings.configure(
     INSTALLED_APPS=["django_celery_beat"],
@@ -39,4 +39,5 @@ class Scheduler(DatabaseScheduler):
 with connection.schema_editor() as editor:
     editor.create_model(ScheduledJob)
 ScheduledJob.objects.create(name="backup", crontab="0 2")
-print(json.dumps(list_entries(Scheduler(Celery(broker="memory://"), lazy=True))))
+entries, _ = BeatReader(Scheduler(Celery(broker="memory://"), lazy=True)).list_entries()
+print(json.dumps(entries))
