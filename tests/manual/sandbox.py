@@ -12,7 +12,9 @@ import subprocess
 import sys
 from contextlib import closing
 from functools import cached_property
+from pathlib import Path
 
+import tocsin.client
 from tests.manual.pages import Unclassified, programs
 from tests.support.listener import listening
 from tests.support.process import (
@@ -195,7 +197,14 @@ class Sandbox:
 
     def python(self, source):
         assert self.node.alive
+        if "tocsin_client" in source:
+            self.install_client()
         self.run(sys.executable, "-c", self.rewrite(source))
+
+    def install_client(self):
+        """Let programs in the folder import the library by the name of the smaller package."""
+        if not (package := self.folder / "tocsin_client").exists():
+            package.symlink_to(Path(tocsin.client.__file__).parent)
 
     def run(self, *argv):
         """Run a program and return its output. Prompts are answered with the key."""

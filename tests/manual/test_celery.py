@@ -39,7 +39,7 @@ def test_an_unmodified_project_gets_to_an_alert_in_slack(tmp_path):
         sandbox.shell(test_channel)
         sandbox.slack.now += 10  # Past its rate limit.
         key = re.search(r"tcs_[\w-]{40,}", sandbox.shell(create_key))[0]
-        (tmp_path / "tocsin_client").symlink_to(ROOT / "src/tocsin/client")
+        sandbox.install_client()
         (tmp_path / "shop.py").write_text(PROJECT.format(broker=redis.url) + additions)
         command = sandbox.rewrite(start).replace(sandbox.env["TOCSIN_KEY"], key)
         env = {"PATH": f"{Path(sys.executable).parent}:{os.defpath}", "PYTHONPATH": str(tmp_path)}

@@ -143,3 +143,9 @@ def test_make_targets_exist():
     for line in [*INLINE, *COMMANDS]:
         if named := re.match(r"(?:sudo )?make((?: [a-z][a-z./-]*)+)", line):
             assert set(named[1].split()) <= targets, line
+
+
+def test_a_page_that_installs_only_the_client_does_not_import_the_whole_package():
+    pages = [text for text in TEXTS.values() if re.search(r"(?m)^\$ pip install \S+/client$", text)]
+    assert pages
+    assert not [text for text in pages if re.search(r"(?m)^(from|import) tocsin\b", text)]
