@@ -120,7 +120,8 @@ def _rewind_pending_start(execution: Execution, job: Job, now: Millis) -> Execut
     ended_at = last.started_at + round(last.duration_ms)
     if ended_at > now:
         return rewind_retry(execution, now)
-    # If the clock jumped ahead during the attempt, the wait exceeds any valid delay.
+    # The attempt ended in the past, but the clock may have jumped ahead before its retry was
+    # scheduled. That shows as a longer wait than the retry policy or a `Retry-After` header allows.
     retry = job.spec.retry
     delay = retry.delay(max(1, count_attempts_used(execution.attempts)), execution_id=execution.id)
     by_target = RETRY_AFTER_BOUND if last.error_kind is ErrorKind.HTTP_STATUS else 0

@@ -86,7 +86,7 @@ class OverlapDecision(Value, frozen=True, kw_only=True):
 
 
 def is_for_scheduled_time(execution: Execution, spec: JobSpec) -> bool:
-    """Whether the short limit of a queue applies to a run: see ``queue_limits.py``."""
+    """Whether a run is for a scheduled time, so that ``MAX_QUEUED_PER_JOB`` applies to it."""
     return execution.trigger is not TriggerKind.MANUAL and not spec.schedule.is_on_demand
 
 
@@ -96,7 +96,9 @@ def apply_overlap_policy(
     """Decide whether a new execution runs, queues, is skipped or replaces unfinished ones."""
     busy = live.running + live.queued > 0
     if live.backfilling and overlap is Overlap.SKIP:
-        overlap = Overlap.QUEUE  # A backfill is for another period, and must cost no run.
+        # The unfinished run belongs to a backfill, which does the work of a past period. Skipping
+        # the new run would lose its own period, so it waits instead.
+        overlap = Overlap.QUEUE
     match overlap:
         case Overlap.ALLOW:
             return OverlapDecision(state=State.PENDING)
@@ -133,7 +135,10 @@ def is_replaceable(execution: Execution) -> bool:
 
 
 def is_droppable(execution: Execution) -> bool:
-    """Whether the overlap policy decides on a run. Others queue, and replace nothing."""
+    """Whether the overlap policy may skip a run, or let it replace others.
+
+    Retries and backfills always queue instead, because no other run does their work.
+    """
     is_new = not execution.attempts and execution.trigger is not TriggerKind.BACKFILL
     return is_new and is_replaceable(execution)
 
@@ -161,7 +166,9 @@ def may_skip_fires(spec: JobSpec, fire_at: Millis, due: Millis, now: Millis, exa
     Only then does the caller need to load the fire times that already have executions.
     """
     if exact and spec.applied_overlap is not _ALLOW:
-        return now - fire_at >= SECOND  # No two fire times are closer.
+        # Fire times are at least a second apart, so from then on a second one may be due, which the
+        # overlap policy could skip.
+        return now - fire_at >= SECOND
     grace = spec.misfire.grace
     return now - due > (MIN_GRACE if grace is None else grace)
 
@@ -228,7 +235,7 @@ def _plan_single_fire(
     )
 
 
-# Aliases for speed: see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses these aliases.
 _ALLOW = Overlap.ALLOW
 _SCHEDULE = TriggerKind.SCHEDULE
 _CLAIMED = State.CLAIMED
@@ -240,7 +247,8 @@ def _plan_all_due_fires(job: Job, timer: Timer, live: LiveCounts, window: ClaimW
     missed = [fire for fire in seen if fire.missed]
     run_anyway = _count_catch_up_runs(job.spec, len(missed))
     if next_fire is not None and len(seen) == MAX_FIRES_PER_PLAN and run_anyway and seen[-1].missed:
-        # Newer missed fires may follow, so leave these to the next plan.
+        # The misfire policy runs only the newest missed times, and this plan has not seen all of
+        # them. Leave its newest ones to the next plan, which can tell whether they are the last.
         held_back = missed[-run_anyway].fire_time
         seen = [fire for fire in seen if fire.fire_time < held_back]
         missed = [fire for fire in seen if fire.missed]
@@ -307,7 +315,8 @@ def _list_due_fires(
     due = timer.due_at
     while fire_time is not None and due <= window.until and len(seen) < MAX_FIRES_PER_PLAN:
         late = window.now - due
-        # The default grace is slow to compute, so check its bound first.
+        # The default grace period is slow to compute. It never exceeds `MAX_GRACE`, so compare with
+        # that first.
         missed = (
             late > 0
             and fire_time != job.skipped_fire_at

@@ -1,12 +1,12 @@
-"""Which namespaces cause a backlog, and which of them is next."""
+"""Finding the namespaces that cause a backlog, and choosing which of them gets the next claim."""
 
 from collections.abc import Collection, Mapping
 
 MIN_BACKLOG = 50
-"""Fewer overdue runs are no backlog: they are gone before anything could be done about them."""
+"""The fewest overdue runs that count as a backlog. Fewer would start before a node could react."""
 
 MIN_RATE = 200
-"""Runs a second below which a namespace that is on time is no rival for the node's capacity."""
+"""A namespace that is on time, and starts fewer runs a second than this, is never slowed down."""
 
 
 def find_causes(overdue: Mapping[str, float]) -> set[str]:
@@ -20,7 +20,8 @@ def find_causes(overdue: Mapping[str, float]) -> set[str]:
 def find_rivals(rates: Mapping[str, float], behind: Collection[str]) -> set[str]:
     """Return the namespaces that get more runs a second than any of those that are behind.
 
-    They may be on time only because they go first.
+    Namespaces without a backlog have priority. One that uses more of the node than the others may
+    be on time only because of that priority.
     """
     most = max((MIN_RATE, *(rates.get(namespace, 0) for namespace in behind)))
     return {namespace for namespace, rate in rates.items() if rate > most}

@@ -15,7 +15,10 @@ from tocsin.domain.jobs.model import JobSpec, Overlap
 MAX_QUEUED_TRIGGERS = 10_000
 
 MAX_OPEN_RUNS = 100
-"""Each request of a runner reads all open runs of an ``all_runners`` job, so further ones wait."""
+"""How many runs of an ``all_runners`` job may be open at once; further ones queue.
+
+Each request of a runner reads all open runs of the job, so their number must stay small.
+"""
 
 
 def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
@@ -30,5 +33,5 @@ def admit_trigger(spec: JobSpec, live: LiveCounts) -> OverlapDecision:
 
 
 def count_free_places(live: LiveCounts) -> int:
-    """Count the runs that an ``all_runners`` job may open. The last hardly waits for any host."""
+    """Count the further runs that an ``all_runners`` job may open."""
     return MAX_OPEN_RUNS + 1 - live.running

@@ -62,7 +62,9 @@ class TimerReplanner:
         if all(pattern.fixed for pattern in patterns):
             second = fire_at // 1_000
             start, _, offset, until_start = before.period_at(second)
-            # At a change of the clocks it may stand for a local time that they skip.
+            # A fire time at the instant at which the clocks go forward may stand for a local time
+            # that they skip, such as 02:30. The offset from before the change leads back to that
+            # time.
             if second == start and all(pattern.fires_skipped for pattern in patterns):
                 offset = min(offset, until_start)
             wall = fire_at + 1_000 * offset

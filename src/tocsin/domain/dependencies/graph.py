@@ -29,7 +29,7 @@ class Follower(NamedTuple):
 
     job: Job
     position: int
-    """That of the parent in the job's ``after``."""
+    """The parent's position in the job's ``after``."""
     has_children: bool
 
     @property
@@ -110,7 +110,10 @@ def _follow(spec: JobSpec, parents: Sequence[PassedOn | None]) -> JobSpec:
     if spec.inherits_schedule and (first := parents[0]) is not None:
         if first.schedule is not None:
             schedule = keep_pins(schedule, replace(first.schedule, jitter=0))
-        elif not after[0].standby:  # A standby keeps its times, and so reports what it cannot tell.
+        elif not after[0].standby:
+            # The parent has lost its schedule, so the child now runs whenever the parent succeeds.
+            # A standby keeps its old times instead: its runs then give up and alert, where it would
+            # otherwise fall silent.
             schedule = Schedule(kind=OnDemand())
     return replace(spec, after=after, schedule=schedule)
 
@@ -128,11 +131,13 @@ def plan_follow(
     definition = JobDefinition(name=None, spec=spec)
     try:
         change = plan_edit(view, definition, now=now, last_planned=last_planned, wake=False)
-    except InvalidInput:  # No scheduled time is left.
+    except InvalidInput:
+        # The inherited schedule has no future time, so the child is completed.
         status = JobStatus.COMPLETED if job.status is JobStatus.ACTIVE else job.status
         ended = replace(job, spec=spec, status=status, version=job.version + 1, updated_at=now)
         return JobChange(job=ended, timer=None, event="updated")
-    if change is not None and job.status is JobStatus.CANCELLED:  # Only its own edit restarts it.
+    # An edit restarts a cancelled job, but an edit of its parent must not.
+    if change is not None and job.status is JobStatus.CANCELLED:
         return JobChange(job=replace(change.job, status=job.status), timer=None, event="updated")
     return change
 
@@ -199,7 +204,9 @@ def find_depths(jobs: Collection[Job]) -> dict[str, int]:
         for job in jobs
     }
     depths = dict.fromkeys(parents, 0)
-    with suppress(CycleError):  # Names can be out of date for a moment.
+    # The links are matched by name here, and a child has its parent's old name for a moment after a
+    # rename. That can look like a cycle.
+    with suppress(CycleError):
         for job_id in TopologicalSorter(parents).static_order():
             depths[job_id] = max((depths[parent] + 1 for parent in parents[job_id]), default=0)
     return depths

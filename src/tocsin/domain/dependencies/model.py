@@ -52,7 +52,7 @@ class Need(Value, frozen=True, kw_only=True, omit_defaults=True):
     since: Millis | None = None
     """If set, a result for this time or any later one counts too."""
     trigger_id: str = ""
-    """That of the period, if parent and child have inherited it from the same trigger."""
+    """The ``trigger_id`` of the period, if parent and child inherited it from the same trigger."""
     after: Millis | None = None
     """If set, any success that ended after this instant counts too."""
     met: bool = False

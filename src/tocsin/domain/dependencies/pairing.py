@@ -70,7 +70,9 @@ def find_need(child: Job, position: int, parent: LinkedParent, fire_time: Millis
     entry = child.spec.after[position]
     try:
         period, since = _find_periods(child, parent, fire_time, standby=entry.standby)
-    except ValueError:  # An unknown time zone. Nothing counts, so the run is reported as missed.
+    except ValueError:
+        # This node does not know a schedule's time zone. No result then meets the need, so the run
+        # gives up and is reported as missed.
         period = since = None
     return Need(
         kind=parent.kind,
@@ -92,20 +94,26 @@ def _find_periods(
         if standby or own.is_on_demand:
             return None, fire_time
         return None, (newest_at_or_before(own, fire_time - 1) or child.created_at) + 1
-    if standby:  # It cannot know of a miss before the original was due.
+    # A standby pairs with a time that has already passed, because a run cannot be missed before it
+    # is due.
+    if standby:
         period = newest_at_or_before(schedule, fire_time)
     else:
         period = paired_time(own, schedule, fire_time)
     valid_from = parent.rescheduled_at or subject.created_at
     if period is not None and period >= scheduled_from(subject, parent.rescheduled_at):
         return period, None
-    if period == fire_time == valid_from:  # A later success must not count for a past period.
+    # The parent was saved at exactly this fire time. Need that one period only, or any later
+    # success of the parent would release a child's run for it.
+    if period == fire_time == valid_from:
         return period, None
-    # The parent was not scheduled at that time. Its last run before the edit counts, or its first.
+    # The parent was created or rescheduled after that period, and never ran for it. Accept its last
+    # run before the edit instead, or else its first run.
     first = valid_from if parent.last_period is None else parent.last_period
     moves_runs = isinstance(subject, Monitor) and schedule.days and schedule.days.moves_runs
     if moves_runs and (period or 0) < (parent.last_period or 0) <= fire_time:
-        # Its calendar has postponed that run, so the one before is stale.
+        # The monitor's calendar has postponed the run of its last period. Wait for that run, not
+        # for the one before it, whose result is out of date.
         if not standby:
             period = first
         elif (moved := schedule.next_after(valid_from)) and not find_standby_time(
@@ -140,7 +148,8 @@ def find_monitor_results(
         if schedule is None:
             found = {max(state.began_at or 0, ended_at): False, state.succeeded_at: True}
         elif state.began_at is not None:
-            # A run also stands for a due time that it outlasts.
+            # A run that was still going at a later due time shows that the program was running then
+            # too.
             found[newest_at_or_before(schedule, ended_at)] = False
             found[period_of_run(monitor.spec, state.began_at)] = False
             began = _start_of_last_success(state) if ended is None else ended.last_start
@@ -176,7 +185,9 @@ def find_past_results(monitor: Monitor, history: Sequence[Report]) -> Iterator[P
     """Replay a monitor's stored starts and results, given oldest first, and yield their periods."""
     if not history:
         return
-    spec = replace(monitor.spec, shortest_run=None)  # The stored status already reflects it.
+    # A stored report already has the status that `shortest_run` gave it, so do not apply that
+    # again.
+    spec = replace(monitor.spec, shortest_run=None)
     monitor = replace(monitor, spec=spec)
     state = MonitorState(since=history[0].at, due_at=history[0].at)
     for report in history:
@@ -196,7 +207,8 @@ def _start_of_last_success(state: MonitorState) -> Millis | None:
     has_failed = began != ended and began <= (state.failed_at or 0)
     if began <= ended and not has_failed and all(run.last_start != began for run in state.runs):
         return began
-    # `duration` is that of the last run that ended.
+    # Derive the start from `duration`, which belongs to the last run that ended. That works only if
+    # that run was the success.
     return ended - (state.duration or 0) if ended > (state.failed_at or 0) else None
 
 

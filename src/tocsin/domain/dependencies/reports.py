@@ -18,7 +18,8 @@ def audit_report(
     """
     return [
         AuditEntry(
-            id=execution_id(job.id, now, f"report {key.time}"),  # The same on every replica.
+            # The id is derived, not random, so that every replica of the database has the same one.
+            id=execution_id(job.id, now, f"report {key.time}"),
             at=now,
             actor=SYSTEM,
             action="job.trigger",

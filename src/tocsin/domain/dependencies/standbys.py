@@ -28,7 +28,8 @@ def hastens_miss(before: Monitor, after: Monitor) -> bool:
     if old.grace != new.grace:
         try:
             usual = default_grace(schedule, schedule.next_after(after.updated_at) or 0)
-        except ValueError:  # An unknown time zone.
+        except ValueError:
+            # Without the time zone, the default grace period is unknown. Assume that it has shrunk.
             return True
         was, now = (
             usual + spec.max_wait if spec.grace is None else spec.grace for spec in (old, new)

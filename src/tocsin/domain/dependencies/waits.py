@@ -33,7 +33,7 @@ class Outcome(Enum):
     START = auto()
     GIVE_UP = auto()
     NOT_NEEDED = auto()
-    """The original of a standby has run."""
+    """The child is a standby, and the monitored program has run after all."""
 
 
 class Decision(Value, frozen=True, kw_only=True):
@@ -107,7 +107,8 @@ def decide(reader: PeriodReader, run: Execution, job: Job) -> Decision:
         needs=tuple(check.need for check in checked),
         blocked_at=(wait.blocked_at or now) if Standing.BLOCKED in standings else None,
     )
-    # A user asked for the parents' retries too, however long they take.
+    # A retry whose parents are being retried too does not give up at its deadline. The user asked
+    # for the whole chain, however long it takes.
     follows_retries = run.trigger is TriggerKind.RETRY and standings <= {
         Standing.MET,
         Standing.PENDING,
@@ -141,7 +142,8 @@ def find_wait_end(run: Execution, spec: JobSpec, since: Millis) -> Millis:
         return start + spec.wait
     try:
         return spec.schedule.next_after(start) or start + LAST_RUN_WAIT
-    except ValueError:  # An unknown time zone.
+    except ValueError:
+        # This node does not know the time zone, and so cannot find the next scheduled time.
         return start + LAST_RUN_WAIT
 
 

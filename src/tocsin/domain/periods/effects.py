@@ -1,4 +1,4 @@
-"""What an edit, a resume or a deletion does to a job's work."""
+"""What an edit, a resume or a deletion does to a job's work, for warnings and marks."""
 
 from calendar import monthrange
 from collections.abc import Sequence
@@ -22,7 +22,7 @@ _SCHEDULED = frozenset({JobStatus.ACTIVE, JobStatus.PAUSED})
 
 
 class Effect(NamedTuple):
-    """The work that a change repeats, loses or meets."""
+    """The work that a change repeats or loses, and the undone work that the job has."""
 
     span: str = ""
     """Over what the schedules were compared: "today", "this week" or "this month"."""
@@ -76,7 +76,8 @@ def _compare_schedules(reader: PeriodReader, old: Job, new: Job) -> Effect:
     )
     if not 0 < len(was) == len(becomes) <= MAX_RUNS:
         return Effect()
-    # An earlier edit may have moved a run already.
+    # Start from the stored periods, not from the old schedule alone. An earlier edit in the same
+    # day, week or month may have moved a run already.
     keys = set(list_scheduled_keys(reader, old, first, now, MAX_RUNS))
     keys.update(key for key in reader.load_marks(old.id, first, now) if key.is_regular)
     periods = reader.load_periods(old, sorted(keys)).values()

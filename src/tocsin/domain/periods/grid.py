@@ -84,7 +84,8 @@ def build_grid(
             if link is not None and isinstance(known, Job):
                 cells[subject.id] = _pair_parent(reader, known, cells[known.id], link)
             elif isinstance(subject, Job):
-                # A branch that has not started yet still has the column's trigger.
+                # If the parent has no period in a column yet, pair the child with the trigger that
+                # began the column, whose period it will inherit.
                 keys = [
                     cell.period.key if cell else column if column.trigger_id else None
                     for cell, column in zip(cells[known.id], columns, strict=True)
@@ -117,7 +118,8 @@ def _list_relatives(
 def _pair_parent(reader: PeriodReader, child: Job, cells: _Cells, parent: LinkedParent) -> _Cells:
     """Return the parent's periods that a child's cells need."""
     subject = parent.subject
-    assert subject is not None  # noqa: S101  # it is listed
+    # `_list_relatives` yields only the parents that this node can read.
+    assert subject is not None  # noqa: S101
     schedule = period_schedule(subject)
 
     def find_key(period: Period) -> PeriodKey | None:

@@ -61,7 +61,8 @@ def find_trigger_id(run: Execution) -> str:
         return run.context.trigger_id
     if run.retry_of is None:
         return run.id if run.trigger is TriggerKind.MANUAL and not run.original_fire_time else ""
-    # Retries before format 5 have no such context, but a trigger's id contains its period.
+    # A retry that was stored before format 5 has no `trigger_id` in its context. If the run that it
+    # repeats has the period's time in its id but is not the scheduled run, that run is the trigger.
     time = run.logical_time
     is_first = fire_time_from_id(run.retry_of) == time
     return run.retry_of if is_first and run.retry_of != execution_id(run.job_id, time) else ""
@@ -76,7 +77,8 @@ def period_key(spec: JobSpec, run: Execution, first: Execution | None = None) ->
         return PeriodKey(time, trigger_id)
     if first.input is not None:
         return PeriodKey(time, variant=first.retry_of or first.id)
-    # The run stays custom even if an edit has since made its parameters the defaults.
+    # The run had custom parameters when it started. It keeps a period of its own even if an edit
+    # has since made those values the defaults.
     context = first.context or NO_CONTEXT
     variant = context.variant or params_variant(spec, context.params)
     return PeriodKey(time, variant=variant or "custom")

@@ -45,7 +45,8 @@ def list_periods(
     batches = _read_batches(reader, job, first, before, limit + 1, unsettled=only_unsettled)
     items: list[Period] = []
     for number, (periods, following) in enumerate(batches, 1):
-        # The times that a new schedule would have had in the past are not worth a line each.
+        # After an edit, the new schedule has past times at which the job was never due. List those
+        # only if the caller asks for their state.
         items += (
             period
             for period in periods

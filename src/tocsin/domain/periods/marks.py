@@ -20,7 +20,7 @@ class MarkKind(StrEnum):
 
 
 class Mark(Value, frozen=True, kw_only=True):
-    """A period's latest mark. It counts until a run that ends later has a result."""
+    """A period's latest mark. It decides the period's state until a later run has a result."""
 
     kind: MarkKind
     at: Millis

@@ -102,7 +102,8 @@ def _derive(
     pauses: Sequence[Pause],
 ) -> Period:
     monitor, state = parent.subject, parent.state
-    assert isinstance(monitor, Monitor)  # noqa: S101  # it has fixed times
+    # The caller passes only a monitor with fixed times, which always has a state.
+    assert isinstance(monitor, Monitor)  # noqa: S101
     assert state is not None  # noqa: S101
     spec, source = monitor.spec, reader.find_source(monitor)
 
@@ -122,7 +123,9 @@ def _derive(
         return period(PeriodState.IN_PROGRESS, Cause.RUNNING, max(deadlines))
     if time in record.results:
         return period(PeriodState.OPEN, Cause.FAILED)
-    if state.health is Health.PAUSED:  # A pause from before format 6 has no record.
+    # A pause that began before format 6 is missing from `pauses`, so add the current one from the
+    # monitor's state.
+    if state.health is Health.PAUSED:
         pauses = [*pauses, Pause(state.since, None, by_rule=False)]
     missed_at = miss_deadline(spec, time, ())
     if any(pause.began_at <= missed_at and time <= (pause.ended_at or time) for pause in pauses):

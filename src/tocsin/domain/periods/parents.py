@@ -34,17 +34,17 @@ MAX_DEPTH = 50
 
 
 class Standing(Enum):
-    """Where a need stands."""
+    """Whether a parent has the result that a child's run needs."""
 
     MET = auto()
     PENDING = auto()
     """The parent's period is in progress."""
     BLOCKED = auto()
-    """It is neither done nor in progress."""
+    """The parent's period is neither done nor in progress, so somebody has to act."""
     AWAITED = auto()
     """No particular period is needed, so only the job's ``wait`` ends the wait."""
     NOT_NEEDED = auto()
-    """The original of a standby has run."""
+    """The child is a standby, and the monitored program has run after all."""
 
 
 class CheckedNeed(NamedTuple):
@@ -55,7 +55,7 @@ class CheckedNeed(NamedTuple):
     standing: Standing
     period: Period | None = None
     check_at: Millis | None = None
-    """When time alone may change the standing."""
+    """When the status may change without any new result, such as at a monitor's deadline."""
 
 
 def needs_parents(job: Job, period: Period) -> bool:
@@ -128,7 +128,8 @@ def _pair_as_it_was(
     if not isinstance(subject, Job) or not (past := reader.list_past_schedules(subject)):
         return need
     own, period = reader.list_past_schedules(job), None
-    with suppress(ValueError):  # An unknown time zone.
+    # If this node does not know a schedule's time zone, keep the pairing by the present schedules.
+    with suppress(ValueError):
         schedules = find_schedule_at(job, own, time), find_schedule_at(subject, past, time)
         period = paired_time(*schedules, time) if was_scheduled(job, own, time) else None
     if period is None or period <= subject.created_at or not was_scheduled(subject, past, period):
@@ -262,7 +263,8 @@ def _find_miss_deadline(reader: PeriodReader, parent: LinkedParent, need: Need) 
 def _is_excused(parent: LinkedParent, need: Need, missed_at: Millis, now: Millis) -> bool:
     """Whether a monitor expected no run: it was not scheduled then, or an earlier run goes on."""
     monitor, state = parent.subject, parent.state
-    assert isinstance(monitor, Monitor)  # noqa: S101  # it has a deadline
+    # The caller has found a deadline, which only a monitor with a state has.
+    assert isinstance(monitor, Monitor)  # noqa: S101
     assert state is not None  # noqa: S101
     valid_from = scheduled_from(monitor, parent.rescheduled_at)
     if need.period is not None and parent.last_period != need.period < valid_from:

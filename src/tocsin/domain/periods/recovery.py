@@ -22,12 +22,14 @@ def makes_up_for(
     """Whether each of a job's failed runs is for a success's period, an earlier or a done one."""
     keys = reader.find_periods_of(job, [success, *failures])
     time = following = keys[success.id].time
-    with suppress(ValueError):  # An unknown time zone.
+    # If this node does not know the time zone, treat extra runs like any others.
+    with suppress(ValueError):
         following = job.spec.schedule.next_after(time) or MAX_INSTANT
     later = {
         keys[run.id]
         for run in failures
-        # An extra run is another try of the work that was due last.
+        # An extra run repeats the work that was due last. Its failure therefore counts as later
+        # than the success only if the next scheduled time had passed before it.
         if keys[run.id].time > (following if run.context and run.context.extra else time)
     }
     periods = reader.load_periods(job, later).values()

@@ -99,7 +99,8 @@ def select_undone(repeats: Sequence[Repeat], consent: Consent) -> list[Repeat]:
             wider is not None
             and not run.is_custom
             and window_includes(wider.execution, period.key.time)
-            # The retry of an open period begins after the uncertain ones.
+            # A retry's window leaves out the periods with an unknown outcome, unless it retries
+            # such a period itself. It therefore covers only those of its own kind.
             and (wider.period.uncertain_call is None) == (period.uncertain_call is None)
         )
         if is_inside or find_objection(period, consent):
@@ -136,7 +137,9 @@ def find_duplicate_run(before: Execution, period: Period) -> Execution | None:
 def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | None:
     """Return what a new run of a period keeps from an earlier one."""
     context, key = before.context or NO_CONTEXT, period.key
-    if before.skipped_count and before.logical_time != key.time:  # A range has its first one's.
+    # A skipped range stores the nominal time (before a calendar moved it) of its first fire time
+    # only, so compute that of this period.
+    if before.skipped_count and before.logical_time != key.time:
         unmoved = update_context(context, nominal_time=None)
         context = with_nominal_time(unmoved, job.spec.schedule, key.time) or NO_CONTEXT
     return update_context(
@@ -150,7 +153,8 @@ def repeat_context(job: Job, before: Execution, period: Period) -> RunContext | 
         trigger_id=key.trigger_id,
         origin=period.origin,
         partial=context.partial and not key.is_regular,
-        # The period stays the usual one, even if a default has been edited since.
+        # The run keeps the parameters of the one that it repeats. If an edit has changed their
+        # defaults since, they look custom, but the run must still release the job's children.
         for_children=context.for_children or (key.is_regular and bool(context.params)),
     )
 

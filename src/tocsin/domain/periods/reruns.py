@@ -13,7 +13,11 @@ from tocsin.domain.periods.state import Period, PeriodState
 
 
 class Consent(NamedTuple):
-    """What a request runs besides periods that are not done, as they were at its time."""
+    """Which periods a request may run besides those that are not done.
+
+    ``at`` is the time of the request. Its consent does not extend to a mark or an unknown outcome
+    that came later, which the user has not seen.
+    """
 
     at: Millis
     settled: bool = False
@@ -25,7 +29,7 @@ class Consent(NamedTuple):
 
 
 class Objection(Enum):
-    """Why a request does not run a period."""
+    """Why a retry, backfill or repair leaves a period out."""
 
     IN_PROGRESS = auto()
     SETTLED = auto()

@@ -40,6 +40,7 @@ def find_period_start(job: Job, past: Sequence[PastSchedule], end: Millis) -> Mi
 
 def was_scheduled(job: Job, past: Sequence[PastSchedule], time: Millis) -> bool:
     """Whether a time belongs to the schedule that the job had then."""
-    with suppress(ValueError):  # A time zone that this node does not know must not stop its claims.
+    # This runs within a claim, which a time zone that this node does not know must not fail.
+    with suppress(ValueError):
         return find_schedule_at(job, past, time).fires_at(time)
     return False

@@ -101,7 +101,10 @@ class Period(Value, frozen=True, kw_only=True):
     runs: Sequence[Execution] = ()
     """Its executions, newest first. Successful ones have no attempts, and none has its body."""
     decided_by: Execution | None = None
-    """The execution that gives it its state. With a window or a standby, that is none of them."""
+    """The execution that gives it its state.
+
+    That is not one of ``runs`` if a later run's window, or a standby, has done the work.
+    """
     check_at: Millis | None = None
     """When its state may change although no run has ended."""
     mark: Mark | None = None
@@ -248,7 +251,8 @@ def _find_state(
             return PeriodState.WAIVED, Reason.REQUESTED, None
         return PeriodState.IN_PROGRESS, Cause.EXPECTED, None
 
-    # A window counts from its end: it may have waited while a newer run of this period failed.
+    # A later run whose `{{ since }}` window includes this period is ordered by the time at which it
+    # ended. It may have been created before a retry of this period failed, and have run afterwards.
     order = [(creation_order(run), run) for run in runs]
     order += [
         ((run.finished_at or 0, MAX_INSTANT, run.fire_time), run)
@@ -277,7 +281,8 @@ def _find_undone_state(
     if calls := [run for run in (*later, *windows) if has_unknown_outcome(job, run)]:
         return PeriodState.UNCERTAIN, Cause.UNCONFIRMED, max(calls, key=creation_order)
 
-    # Without its first run, only a failure proves that no deleted success still counts.
+    # If retention has deleted the period's first run, it may have deleted a success too. Only a
+    # remaining failure then proves that the period is not done.
     is_complete = not evidence.expired or any(run.original_fire_time is None for run in runs)
     for run in later:
         if run.state is State.FAILED:
@@ -332,7 +337,9 @@ def has_unknown_outcome(job: Job, run: Execution) -> bool:
     if not (job.spec.delivery is DeliveryMode.AT_MOST_ONCE if recorded is None else recorded):
         return False
     if run.reason in ABORTS and run.owner is not None:
-        return True  # It was aborted, and its attempt may not be stored.
+        # The run was cancelled while a node held it, so the call may have been sent even if no
+        # attempt is stored.
+        return True
     last = run.attempts[-1] if run.attempts else None
     if last is None or not (last.started and last.sent and last.error_kind):
         return False

@@ -93,7 +93,9 @@ def find_recorded_extra(period: Period) -> bool | None:
     if not (period.key.trigger_id and period.runs):
         return False
     first = period.runs[-1]
-    if find_window(first):  # No scheduled run does the work of that window again.
+    # The next scheduled window begins after this one, so this run's work is the job's own and not
+    # an extra.
+    if find_window(first):
         return False
     return (first.context or NO_CONTEXT).extra
 
@@ -106,7 +108,9 @@ def is_extra(reader: PeriodReader, job: Job, period: Period) -> bool:
     if first.is_custom or first.trigger is not TriggerKind.MANUAL:
         return False
     schedule = find_schedule_at(job, reader.list_past_schedules(job), first.fire_time)
-    return not (schedule.is_on_demand or reader.has_trigger_url(job))  # Before format 6.
+    # Runs from before format 6 do not record whether they were extra, so infer it. A trigger of a
+    # job without a schedule, or with a trigger URL, is taken for the job's own work.
+    return not (schedule.is_on_demand or reader.has_trigger_url(job))
 
 
 def find_changed_keys(reader: PeriodReader, job: Job, runs: Sequence[Execution]) -> set[PeriodKey]:

@@ -51,7 +51,8 @@ def find_first_start(reader: PeriodReader, job: Job, floor: Millis, before: Mill
     """
     keys, _ = reader.find_keys(job, floor + 1, before - 1, limit=MAX_SEARCHED)
     covered = _select_covered(reader, job, keys)
-    # A later window may be from a wrong clock.
+    # Count only the periods that their own run or a mark has covered. A later run's window that
+    # includes them may date from a time when the clock was ahead.
     return max(
         (
             candidate.key.time
@@ -86,7 +87,9 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     start = next(
         (context.period_start for context in contexts if context.period_start is not None), None
     )
-    if period.key.trigger_id:  # No schedule has its start, but the window that passed it has.
+    # No schedule says where a trigger's period begins. Take the start of the later window that
+    # included its time.
+    if period.key.trigger_id:
         windows = filter(None, map(find_window, reader.list_later_windows(job, end)))
         start = next((since for since, until in windows if since < end < until), None)
     if start is None:
@@ -97,8 +100,8 @@ def find_late_start(reader: PeriodReader, job: Job, run: Execution, period: Peri
     is_undone = period.state in {PeriodState.UNCERTAIN, PeriodState.OPEN}
     if not is_undone or call is None or (window := find_window(call)) is None:
         return _skip_covered(reader, job, start, end)
-    # New windows begin after that call, so only reruns can do its time. A retry or repair takes as
-    # much of it as no other run has taken.
+    # The job's position has moved past the window of that failed or uncertain call, so only a rerun
+    # can still process it. A retry or repair takes the part that no other run has taken since.
     start = window[0] if run.retry_of else max(window[0], start)
     earlier = load_periods_between(reader, job, start, end)
     return max(

@@ -39,14 +39,14 @@ log = structlog.stdlib.get_logger("tocsin.store")
 MAX_EXAMINED_FIRES = 10_000
 """A soft limit on fire times per claim, so that it ends well within the lease."""
 
-# Enum members bound to module names for speed: see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses these aliases.
 _CLAIMED = State.CLAIMED
 _QUEUE = Overlap.QUEUE
 
 
 @dataclass(slots=True)
 class Assignment:
-    """What has become of the due work."""
+    """The outcome of assigning due work: what was claimed, ended, or left for later."""
 
     free: dict[bool, int]
     """How many more runs the node can take, by whether they are exact."""
@@ -63,7 +63,7 @@ class Assignment:
     replaced_jobs: set[str] = field(default_factory=set)
     inherited_places: dict[str, QueuePlace] = field(default_factory=dict)
     children: int = 0
-    """The planned timers of jobs with parents."""
+    """How many timers of jobs with parents this claim has planned."""
 
 
 def assign_work(
@@ -99,7 +99,7 @@ class _Assigner:
         """By each planned job with a queue, the first run that this claim has added to it."""
         self._capacity_released = False
         self._examined = 0
-        # Pending writes.
+        # These writes are buffered until `_flush_writes` stores them in bulk.
         self._taken: dict[str, Claim] = {}
         self._planned: list[tuple[FirePlan, Job, bool, Millis]] = []
 
@@ -132,7 +132,8 @@ class _Assigner:
         if job_id in self.result.replaced_jobs and is_replaceable(execution):
             return True
         if job is None and job_id not in self._work.lost_jobs:
-            # The job is unreadable, so postpone the execution.
+            # This node cannot decode the job's definition. Postpone the execution, so that it does
+            # not come first in every claim.
             self.result.broken_executions.append(execution.id)
             return True
         reason = cancellation_reason(execution, job)
@@ -190,7 +191,8 @@ class _Assigner:
             allowed = min(allowed, self._work.max_runs[job_id])
         try:
             if due_at > fire_at + schedule.jitter:
-                # The timer was postponed after a planning failure.
+                # An earlier claim failed to plan this timer, and postponed its `due_at`. Restore
+                # the real due time, by which the misfire policy decides.
                 due_at = schedule.due(fire_at, job_id)
             is_exact = exact or job_id in self._work.windowed
             timer = Timer(job_id=job_id, fire_at=fire_at, due_at=due_at, lane=lane, exact=is_exact)
@@ -204,7 +206,9 @@ class _Assigner:
             )
             if (plan.job_id, plan.fire_at, plan.job_version) != (job_id, fire_at, job.version):
                 raise ValueError("the plan is for another timer")
-        except Exception:  # no error may block the other jobs
+        except Exception:
+            # An error in one job's schedule must not keep the other jobs of this claim from
+            # running.
             log.exception(
                 "job.not_planned",
                 job_id=job_id,

@@ -23,10 +23,16 @@ EXTRA_CANDIDATES = 100
 """Rows read beyond the limit, since skipped or cancelled work uses no capacity."""
 
 MAX_SCOPE_ROWS = 200_000
-"""Rows of one kind that a scope may span, so that a claim ends well within the lease."""
+"""The most rows of one kind that a claim with a ``ClaimScope`` may scan.
+
+The limit lets the claim end well within the node's lease.
+"""
 
 MAX_SHARED_CHILDREN = 40
-"""Timers of children per claim, beside other namespaces. Each costs as much as five plain ones."""
+"""The most timers of jobs with parents that one claim plans while other namespaces wait for it.
+
+Each costs as much time as five timers of other jobs.
+"""
 
 AnyRow = TypeVar("AnyRow", bound=Sequence[Any])
 
@@ -61,7 +67,7 @@ class DueWork(NamedTuple):
     """The rows that a claim has read."""
 
     timers: list[tuple[bool, DueTimer]]
-    """Each with whether it is exact."""
+    """The due timers, each with whether its job is exact (claimed only when it can start)."""
     executions: list[Row]
     more: bool
     unread_from: list[Millis]
@@ -114,10 +120,11 @@ def read_due_work(conn: Connection, statements: Statements, request: ClaimReques
 def order_candidates(
     candidates: list[Candidate], request: ClaimRequest, jobs: Mapping[str, Job]
 ) -> list[Candidate]:
-    """Sort by due time, but with some of the newest in front, and yielding namespaces last."""
+    """Sort by due time, except that some of the newest go first, and overloaded namespaces last."""
     ordered = _prioritize_newest(sorted(candidates, key=_sort_key), request, jobs)
     if yielding := request.yielding:
-        # Work that this claim locks and leaves would be missed by a concurrent one with a scope.
+        # A concurrent claim for the namespaces that are on time skips the rows that this claim has
+        # locked. Take their work first, so that it is not left unclaimed by both.
         behind = {job.id for job in jobs.values() if job.namespace in yielding}
         ordered.sort(key=lambda candidate: _job_id(candidate) in behind)
     return ordered

@@ -85,9 +85,13 @@ def _future_row_queries(
         ],
     )
     return (
-        current_ranges,  # First, so that a job's skipped range ends where its timer resumes.
+        # Skipped ranges that reach into the future are shortened before any timer moves back.
+        # Otherwise a fire time could both run and lie in a skipped range.
+        current_ranges,
         (executions, None, [row.id >= min_id_at_time(now + 1)]),
-        current_ranges,  # Those that have begun meanwhile.
+        # Search again, because time has passed during the steps above, and further ranges may now
+        # begin in the past.
+        current_ranges,
         (
             executions,
             "executions_waiting",
@@ -116,7 +120,8 @@ def reset_future_timestamps(conn: Connection, statements: Statements, now: Milli
     conn.execute(update(pool_buckets).where(pool_buckets.c.at > now).values(at=now))
     conn.execute(update(pool_entries).where(pool_entries.c.since > now).values(since=now, due=now))
     conn.execute(update(pool_states).where(pool_states.c.held_until > now).values(held_until=None))
-    # The next window then begins at the last success before the clock was ahead.
+    # A job whose `{{ since }}` position lies in the future would skip work. Without its row, the
+    # next window begins at the last success before the clock was ahead.
     conn.execute(delete(job_windows).where(job_windows.c.covered_until > now))
     rewind_attempts(conn, now)
     conn.execute(delete(tallies).where(tallies.c.minute > now))

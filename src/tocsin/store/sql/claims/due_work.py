@@ -38,7 +38,7 @@ PLAN_RETRY_DELAY: Millis = MINUTE
 
 
 class _Admitted(NamedTuple):
-    """What pools add to a claim."""
+    """The result of admitting runs from the queues of pools."""
 
     claims: Sequence[Claim] = ()
     cancelled: Sequence[Execution] = ()
@@ -52,7 +52,9 @@ def claim_due_work(tx: Transaction, request: ClaimRequest, plan: Planner) -> Cla
     if conditions is None:
         raise LeaseRevoked(request.incarnation)
     pools_in_use, has_revisions = conditions
-    if has_revisions:  # Leave the jobs whose change has yet to reach some runs.
+    # An edit or a pause of a job with many waiting runs is applied to them in several transactions.
+    # Until that has finished, claim none of that job's runs.
+    if has_revisions:
         busy = request.busy_jobs.union(list_revisions(tx.conn))
         request = dataclasses.replace(request, busy_jobs=busy)
 
@@ -69,7 +71,8 @@ def claim_due_work(tx: Transaction, request: ClaimRequest, plan: Planner) -> Cla
         _count_completed_jobs(tx, [work.jobs[job_id] for job_id in assigned.completed])
 
     retry_at = work.retry_at or (now + ROOM_RETRY_DELAY if has_revisions else None)
-    # Runs may be queued behind overtaken ones, and beginning to wait for parents is progress.
+    # Claim again at once if this claim may have uncovered more work: a queued run can follow one
+    # that was just cancelled, and the limit on jobs with parents may have left timers.
     if has_overtaken or (assigned.children and assigned.more):
         retry_at = now + 1
     wake_at, exact_at = _find_next_due(tx, request, retry_at, admitted.wake_at)
@@ -94,14 +97,16 @@ def _admit_pool_waiters(
     """Queue due executions in their pools, then claim as many as the pools' limits allow."""
     admission = PoolAdmission(tx.conn, request, budget)
     limit = max(0, assigned.free[True])
-    # A replaced job's execution may have been cancelled, or have inherited a place.
+    # With overlap `replace`, a run may have been cancelled above, or may inherit the place of the
+    # run that it replaced. Such runs always go through the pool's stored queue.
     waiters = [waiter for waiter in assigned.waiters if waiter.job.id in assigned.replaced_jobs]
     others = [waiter for waiter in assigned.waiters if waiter.job.id not in assigned.replaced_jobs]
     waiters += admission.admit_arrivals(others, limit)
     add_to_pool_queues(tx.conn, waiters, request.now, assigned.inherited_places)
     if request.exact_limit > 0:
         admission.admit(limit - len(admission.claims))
-    # Filling a queue is progress, even without a claim.
+    # Runs that entered a pool's queue used up this claim without starting. If more are due, claim
+    # again at once.
     wake_at = request.now + 1 if assigned.waiters and assigned.more else admission.wake_at
     return _Admitted(admission.claims, admission.cancelled, wake_at, admission.has_waiters)
 
@@ -120,12 +125,14 @@ def _settle_runs(
     claims, closed = [*assigned.claims, *admitted.claims], [*assigned.closed, *admitted.cancelled]
     windowed = work.windowed.union(find_windowed(claim.job for claim in admitted.claims))
     if closed:
-        # Take in `LOCK_ORDER` what `bind_claims` needs if it supersedes a rerun.
+        # `bind_claims` locks a job's backfills if it cancels one of their runs. That lock precedes
+        # those of `record_outcomes` in `LOCK_ORDER`, so it must be taken now.
         if ids := windowed.intersection(claim.job.id for claim in claims):
             lock_open_backfills(tx.conn, sorted(ids))
         running = _find_catching_up(closed, work.jobs, [*claims, *assigned.waiters])
         record_outcomes(tx, closed, node=request.incarnation, running=running)
-    if assigned.replaced_jobs:  # A claim from an earlier round may have been replaced since.
+    # A run that an earlier pass of this transaction claimed may have been replaced by a later one.
+    if assigned.replaced_jobs:
         closed_ids = {execution.id for execution in closed}
         claims = [claim for claim in claims if claim.execution.id not in closed_ids]
     claims, overtaken = bind_claims(tx, claims, windowed, request.now)
@@ -137,9 +144,10 @@ def _settle_runs(
 def _find_catching_up(
     closed: Sequence[Execution], jobs: Mapping[str, Job], starting: Sequence[Claim]
 ) -> set[str]:
-    """Return the ids of jobs whose skipped fire times another run stands for, now or later.
+    """Return the ids of the jobs whose skipped fire times need no alert, since a run follows.
 
-    No run does so for a job that skips what is later than a grace period of its own.
+    That is not so for a job with the misfire policy ``skip`` and a grace period of its own, whose
+    user wants to hear of each skipped time.
     """
     known = filter(None, (jobs.get(execution.job_id) for execution in closed))
     later = {job.id for job in known if job.spec.misfire.policy is not MisfirePolicy.SKIP}

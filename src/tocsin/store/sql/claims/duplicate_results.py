@@ -14,7 +14,7 @@ from tocsin.store.sql.common.statements import ExecutionUpdate, Statements
 from tocsin.store.sql.executions.tables import executions
 from tocsin.store.sql.jobs.tables import jobs
 
-# Enum members bound to module names for speed: see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses this alias.
 _PENDING = State.PENDING
 
 

@@ -30,12 +30,13 @@ from tocsin.store.sql.executions.unfinished import (
 from tocsin.store.sql.periods.since_windows import find_windowed
 
 ROOM_RETRY_DELAY: Millis = 100
-"""When to look again whether the node has room for a payload, or a revision is done."""
+"""The delay before claiming again, if a job was too large for the node or was being edited."""
 
 NONE_LIVE = LiveCounts()
 
 _AVAILABLE_AT, _DUE = map(EXECUTION_COLUMNS.index, ("available_at", "due"))
-_ALLOW = Overlap.ALLOW  # For speed: see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses this alias.
+_ALLOW = Overlap.ALLOW
 
 
 class LoadedWork(NamedTuple):
@@ -52,7 +53,7 @@ class LoadedWork(NamedTuple):
     max_runs: Mapping[str, int]
     """How many runs the timer of each large job may claim."""
     unreadable: list[str]
-    """The ids of executions."""
+    """The ids of the executions whose rows cannot be decoded."""
     more: bool
     unread_from: list[Millis]
     retry_at: Millis | None
@@ -96,10 +97,16 @@ def load_due_work(tx: Transaction, request: ClaimRequest, budget: PayloadBudget)
 def _leave_work(
     conn: Connection, request: ClaimRequest, work: DueWork, left: Mapping[str, bool]
 ) -> DueWork:
-    """Take out the timers that the budget has left. What the node has room for comes next."""
+    """Remove the timers that did not fit into this claim's budget of bytes.
+
+    ``left`` says for each timer or run whether the node has memory for it. Those for which it has
+    are read by the next claim.
+    """
     timers = {timer[0]: timer[2] for _, timer in work.timers if timer[0] in left}
     runs = {row[0]: row[_AVAILABLE_AT] or row[_DUE] for row in work.executions if row[0] in left}
-    if work.more:  # What has no room may hide other work.
+    # The rows that the node has no memory for would fill every page of due work, and hide the rows
+    # behind them. Postpone them briefly.
+    if work.more:
         postpone_unprocessable_work(
             conn,
             [key for key in timers if not left[key]],
@@ -124,7 +131,7 @@ def _count_live_runs(
     conn, statements = tx.conn, tx.statements
     exclusive, replacing = [], []
     for exact, timer in timers:
-        # Any other job allows overlap.
+        # Only exact jobs and jobs with `{{ since }}` limit overlap, so only their runs are counted.
         job = jobs.get(timer[0]) if exact or timer[0] in windowed else None
         if job is not None and job.spec.applied_overlap is not _ALLOW:
             exclusive.append(job.id)

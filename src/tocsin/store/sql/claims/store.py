@@ -38,7 +38,7 @@ from tocsin.store.sql.jobs.tables import jobs
 from tocsin.store.sql.pools.pause_and_retry_after import hold_pools
 from tocsin.store.sql.results.finished_runs import record_outcomes
 
-# Enum members bound to module names for speed: see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses this alias.
 _STORED = WriteOutcome.STORED
 
 _OWNED_VERSIONS = BulkQuery(

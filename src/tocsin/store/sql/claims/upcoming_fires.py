@@ -19,7 +19,7 @@ from tocsin.store.sql.pools.entries import load_pools_in_use
 MAX_EXAMINED = 20_000
 """The maximum number of timers that one query sorts, for each value of ``exact``."""
 
-# One range of the index ``timers_due`` for each kind.
+# Exact and other timers lie in separate ranges of the index `timers_due`, so each has a query.
 _DUE = union_all(
     *(
         select(timers.c.job_id, timers.c.due_at, timers.c.lane, timers.c.exact)
@@ -36,11 +36,13 @@ _DUE = union_all(
         for exact in (false(), true())
     )
 ).subquery()
-# At random: the first jobs by id often have one origin, though their lane has several.
+# Fires of the same instant are ordered at random. In the order of their ids, the first ones would
+# often all call one origin, although their lane has several.
 _POSITION = func.row_number().over(
     partition_by=_DUE.c.lane, order_by=(_DUE.c.due_at, func.random())
 )
-# An earlier instant counts once, so that a burst does not hide the fires that follow it.
+# A fire's place counts each earlier instant once, however many fires it has. A burst therefore does
+# not push the fires that follow it out of the result.
 _EARLIER_FIRES = func.rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
 _EARLIER_INSTANTS = func.dense_rank().over(partition_by=_DUE.c.lane, order_by=_DUE.c.due_at)
 _RANKED = select(_DUE, (_POSITION - _EARLIER_FIRES + _EARLIER_INSTANTS).label("place")).subquery()
@@ -87,7 +89,7 @@ def within_pool_limits(
     states = load_pools_in_use(conn, now, sorted({key for _, key in pooled}))
     loads = {key: state.load for key, state in states.items() if state.first_due is None}
     admitted = set()
-    # In the order of the queue.
+    # A pool admits runs in the order of their execution ids, so predict in that order too.
     for fire, key in sorted(pooled, key=lambda pair: execution_id(pair[0].job.id, pair[0].due_at)):
         if key in loads and (load := replace(loads[key], now=fire.due_at)).free_slots(1):
             loads[key] = load.with_started_attempts(1)

@@ -27,7 +27,11 @@ from tocsin.store.sql.operations.rows import (
 LINKS_PER_STEP = 500
 
 STALE_SPACING: Millis = 10
-"""How much later each child counts as stale, so that those of other edits follow in between."""
+"""The time added to ``stale_since`` for each link that is written.
+
+Children are updated in that order, so those of a later, smaller edit need not wait for all of
+these.
+"""
 
 LinkValues: TypeAlias = Mapping[str, Millis | None]
 """What all links to a parent are to get, by column."""

@@ -29,7 +29,9 @@ _WAITS = (
         | _HEALTHY_MONITOR.scalar_subquery().is_not(None),
     )
     .where(_WAITING_RUN.scalar_subquery().is_not(None))
-    .where((_wait.parent_id != _wait.job_id) | (_wait.check_at <= bindparam("soon")))  # Not held.
+    # A row that names the job itself belongs to a run that a repair holds back. It counts only if
+    # it is about to be checked.
+    .where((_wait.parent_id != _wait.job_id) | (_wait.check_at <= bindparam("soon")))
     .order_by(_wait.check_at)
     .limit(bindparam("limit"))
 )

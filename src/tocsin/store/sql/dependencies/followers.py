@@ -50,7 +50,9 @@ _WAITING = (
     .where(
         _wait.parent_id == bindparam("of"),
         or_(_wait.period.between(bindparam("first"), bindparam("last")), _wait.period.is_(None)),
-        text(AWAITS_PARENTS),  # A cancelled run keeps its rows for a while.
+        # A cancelled run keeps its rows in `parent_waits` until they next wake it, so check the
+        # execution too.
+        text(AWAITS_PARENTS),
     )
     .group_by(_wait.job_id)
 )

@@ -33,14 +33,14 @@ from tocsin.store.sql.monitors.rows import try_decode_monitor
 from tocsin.store.sql.monitors.tables import monitors, watches
 
 PUT_BACK_BY: Millis = 10 * SECOND
-"""The children of edits within this time go ahead of one that could not follow its parent."""
+"""How far back in the queue a child moves if it could not be updated from its parent."""
 
 LINKS_COMPARED = 50
 """The links to a monitor that are read to find one from before its run was postponed."""
 
 link = job_parents.c
 
-# Prebuilt: building these statements takes longer than running them.
+# These statements are built once, because building them takes longer than running them.
 _LINKS = select(job_parents).where(in_ids(link.job_id)).order_by(link.job_id, link.position)
 _UNLINK = delete(job_parents).where(in_ids(link.job_id))
 _CHILDREN = (
@@ -152,7 +152,8 @@ class ParentLinks:
         return self._read(_LINKS, [{"ids": part} for part in sorted_chunks(job_ids)])
 
     def _read(self, query: Select[Any], parts: Sequence[Mapping[str, object]]) -> list[Link]:
-        # First, because another transaction may write the last links and finish the operation.
+        # Read the unfinished edits before the links. If another transaction writes the last links
+        # and finishes the edit in between, the other order would miss the new values.
         edits: Mapping[str, Any] = load_unfinished_edits(self._conn) if parts else {}
         rows = (Link(*row) for part in parts for row in self._conn.execute(query, part))
         return [
@@ -201,7 +202,8 @@ class ParentLinks:
         rows = []
         for job in children:
             old = before[job.id]
-            # Such a job still has the name that its parent had before an edit.
+            # A stale link's job still has the name that its parent had before a rename. If no
+            # parent has that name now, the link keeps its parent's id.
             stale = {row.position: row for row in old.values() if row.stale_since is not None}
             for position, entry in enumerate(job.spec.after):
                 key = entry.kind, job.namespace, entry.name
@@ -288,7 +290,8 @@ def _last_period(before: Job | Monitor, parent: LinkedParent, now: Millis) -> Mi
     schedule = before.spec.schedule
     try:
         last = None if schedule is None else newest_at_or_before(schedule, now)
-    except ValueError:  # An unknown time zone.
+    except ValueError:
+        # This node does not know the time zone, and so cannot find the last scheduled time.
         return None
     was_scheduled = last is not None and last >= scheduled_from(before, parent.rescheduled_at)
     return last if was_scheduled else parent.last_period

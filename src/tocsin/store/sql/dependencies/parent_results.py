@@ -146,7 +146,8 @@ class MonitorResults:
         rows = self._conn.execute(_RESULTS, {"of": monitor.id, "first": first, "last": last})
         found = {row.period: bool(row.succeeded) for row in rows}
         results = find_monitor_results(monitor, state)
-        # The state and the stored results know all about the newest period.
+        # Replaying reports is slow, so do it only for older periods. For the newest one, the
+        # monitor's state and its stored results are complete.
         if (first < last or not found.get(first)) and (schedule.next_after(first) or now) < now:
             results += self._replay(monitor, schedule, first)
         for result in results:
@@ -155,7 +156,7 @@ class MonitorResults:
 
     def _replay(self, monitor: Monitor, schedule: Schedule, period: Millis) -> list[ParentResult]:
         if period < self._replayed_from:
-            # From the period before, whose run may end in this one.
+            # Replay from the period before, because its run may end during this one.
             previous = newest_at_or_before(schedule, period - 1) or period
             first_id = min_id_at_time(earliest_report_time(monitor.spec, previous))
             rows = self._conn.execute(_REPORTS, {"of": monitor.id, "first_id": first_id}).all()

@@ -59,7 +59,10 @@ EDITS_PER_TRANSACTION = 100
 """Children that follow edits in one transaction; fewer if they or their parents are large."""
 
 STALE_PER_STEP = 3
-"""The others follow in steps of this size. On SQLite, every other write waits for one step."""
+"""How many of the remaining children each maintenance step updates.
+
+The number is small because, on SQLite, every other write waits for the step.
+"""
 
 
 class SqlDependencies(SqlLargeWrites, DependencyStore):
@@ -132,7 +135,9 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
 
         def check(tx: Transaction) -> Collection[str]:
             page = take_first_waits(tx.conn, rest, WAITS_PER_TRANSACTION)
-            if due := keep_due_waits(tx.conn, page, now):  # Another node may have been faster.
+            # The page was read outside this transaction, and another node may have checked some of
+            # it since.
+            if due := keep_due_waits(tx.conn, page, now):
                 tx.dependency_work(now).due += due
             return page
 
@@ -141,7 +146,11 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
                 del rest[run_id]
 
     def _finish_dependency_work(self, tx: Transaction, work: DependencyWork) -> DependencyChanges:
-        """Act on a transaction's notes: first what may wait for rows, then the rest, locked."""
+        """Update the children of the parents that a transaction has changed.
+
+        Work that may wait for row locks comes first. The rest follows under ``lock_dependencies``,
+        after which only the lock of incidents may be taken.
+        """
         conn = tx.conn
         changes, now = DependencyChanges(), work.now
         links = ParentLinks(conn, self._cache)
@@ -150,7 +159,8 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
         followed = {job_id for job_id, agrees in tried.items() if agrees}
         changes.more = start_followers(tx, work)
         new = _take_new_runs(conn, work.new_runs)
-        # By default a run waits until the next one, whose success must not precede its end.
+        # By default, a run gives up when its job's next run is due. End such waits before checking
+        # the new runs, or the old run's failure could be recorded after the new run's success.
         earlier = list_due_waits_of_jobs(conn, set(new.values()), now, WAITS_PER_TRANSACTION)
         due = {*work.due, *take_first_waits(conn, dict(earlier), WAITS_PER_TRANSACTION)}
         if due:
@@ -237,7 +247,9 @@ class SqlDependencies(SqlLargeWrites, DependencyStore):
                 closing=change.closing,
                 now=now,
             )
-        except Conflict:  # The parent has yet to get its calendar's new days. Nothing is written.
+        except Conflict:
+            # The parent's copy of an edited calendar has not been updated yet. Nothing was written,
+            # so try again later.
             return False
         if ended is not None:
             changes.jobs.append(change)

@@ -1,7 +1,4 @@
-"""The tables of dependencies.
-
-They are written only under the lock of ``work``.
-"""
+"""The tables of dependencies, which are written only under ``lock_dependencies``."""
 
 from sqlalchemy import BigInteger, Boolean, Column, Index, SmallInteger, Table, Text
 
@@ -17,11 +14,11 @@ job_parents = Table(
     Column("job_id", Id, primary_key=True),
     Column("parent_id", Id, primary_key=True),
     Column("kind", Text, nullable=False),
-    # In the job's `after`.
+    # The parent's position in the job's `after`.
     Column("position", SmallInteger, nullable=False),
     # Set while the job's definition lacks the parent's present name or schedule.
     Column("stale_since", BigInteger),
-    # See `LinkedParent`.
+    # When the parent's schedule last changed, and its last scheduled time before that.
     Column("rescheduled_at", BigInteger),
     Column("last_period", BigInteger),
     sqlite_with_rowid=False,
@@ -29,7 +26,8 @@ job_parents = Table(
 Index("job_parents_children", job_parents.c.parent_id, job_parents.c.job_id)
 partial_index("job_parents_stale", job_parents.c.stale_since, where=STALE)
 
-# Apart from executions and reports, so that a parent's newest results outlive their retention.
+# The newest results of parents. They have a table of their own, so that they are still known after
+# retention has deleted the executions and reports.
 parent_results = Table(
     "parent_results",
     metadata,
@@ -49,10 +47,11 @@ parent_waits = Table(
     Column("execution_id", Id, primary_key=True),
     Column("parent_id", Id, primary_key=True),
     Column("job_id", Id, nullable=False),
-    # Null if results for several periods count.
+    # The parent's period that the run waits for; null if any of several periods would do.
     Column("period", BigInteger),
     Column("check_at", BigInteger, nullable=False),
-    # The job joins the incident of a problem that the parent has from then on. Null once tried.
+    # If the parent has a problem from this time on, the waiting job is added to its incident. Null
+    # once that has been tried.
     Column("report_from", BigInteger),
     sqlite_with_rowid=False,
 )

@@ -46,7 +46,8 @@ def queue_start(conn: Connection, start: Start) -> None:
     success = start.success
     last = find_operations(conn, _KIND, success.parent_id, "last")
     number = int(last[0].position.partition("/")[0]) + 1 if last else 0
-    # Concurrent transactions may take the same number.
+    # Two concurrent transactions may take the same number, so the position also has the period,
+    # which keeps it unique.
     position = f"{number:012}/{success.key.time}/{success.key.trigger_id}/{success.audit_only:d}"
     save_operation(
         conn, Operation(_KIND, success.parent_id, success.namespace, start.encode(), position)
@@ -54,10 +55,10 @@ def queue_start(conn: Connection, start: Start) -> None:
 
 
 def has_unfinished_start(conn: Connection, parent_id: str | None = None) -> bool:
-    """Whether a parent has one, or else any parent."""
+    """Whether a parent, or else any parent, has a success that has yet to reach some children."""
     return find_operation(conn, _KIND, parent_id) is not None
 
 
 def list_unfinished_starts(conn: Connection, parent_id: str) -> list[Start]:
-    """Return those of a parent."""
+    """Return a parent's successes that have yet to reach some children."""
     return [Start.decode(start.state) for start in find_operations(conn, _KIND, parent_id)]

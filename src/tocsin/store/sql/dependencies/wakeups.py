@@ -24,7 +24,11 @@ from tocsin.store.sql.operations.rows import finish_operation, save_operation
 WOKEN_PER_TRANSACTION = 500
 
 WOKEN_PER_STEP = 5_000
-"""Far more than are checked between two steps, because those that still wait are found again."""
+"""How many waits one step makes due.
+
+A wait that has been checked and goes on is found again by the next step. The search therefore ends
+only if a step takes far more than are checked in between.
+"""
 
 
 wait = parent_waits.c
@@ -61,7 +65,7 @@ class Woken(NamedTuple):
     """The executions that a search has found, and whether those are all."""
 
     runs: dict[str, str]
-    """The ids of their jobs, by their own."""
+    """The id of each execution's job, by the execution's id."""
     is_complete: bool
 
 

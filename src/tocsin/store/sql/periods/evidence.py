@@ -136,7 +136,7 @@ def _add_surroundings(
     keys: Sequence[PeriodKey],
     now: Millis,
 ) -> None:
-    """Add why ascending periods have no first run."""
+    """Add the evidence that explains why some periods, in ascending order, have no first run."""
     complete_since = load_successes_since(conn, job.id)
     known_from = complete_since if job.created_at < complete_since else 0
     schedule = job.spec.schedule

@@ -119,7 +119,9 @@ class SqlPeriodReader(PeriodReader):
 
     @override
     def find_periods_of(self, job: Job, runs: Sequence[Execution]) -> dict[str, PeriodKey]:
-        # A rerun's period depends on what it repeats, and on a body that callers may have omitted.
+        # A rerun belongs to the period of the run that it repeats, and that period depends on the
+        # first run's body, which callers may not have loaded. So load the stored runs of those
+        # periods.
         reruns = {
             period_key(job.spec, run) for run in runs if run.retry_of or run.original_fire_time
         }
@@ -130,7 +132,8 @@ class SqlPeriodReader(PeriodReader):
     def find_keys(
         self, job: Job, first: Millis, last: Millis, *, limit: int, unsettled: bool = False
     ) -> KeyPage:
-        # First, because another transaction may create the runs and finish the operation.
+        # Read the unfinished operations before the runs. If another transaction creates the runs
+        # and finishes the operation in between, the other order would find the period in neither.
         unstarted = self._list_unstarted(job)
         runs, first = load_newest_runs(
             self._conn, job.id, first, last, limit=limit, unsettled=unsettled

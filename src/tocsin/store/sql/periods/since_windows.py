@@ -41,7 +41,7 @@ from tocsin.store.sql.periods.reader import read_periods_in
 
 _covered, _run = job_windows.c.covered_until, executions.c
 
-# Prebuilt: building these statements takes longer than running them.
+# These statements are built once, because building them takes longer than running them.
 _COVERED = select(job_windows).where(job_windows.c.job_id.in_(bindparam("ids", expanding=True)))
 _LAST_SUCCESS = (
     select(_run.fire_time)
@@ -131,7 +131,8 @@ def revise_windows(conn: Connection, job: Job, old: JobSpec, now: Millis) -> Non
     if job.spec.target.uses_since and not old.target.uses_since:
         conn.execute(delete(job_windows).where(job_windows.c.job_id == job.id))
     elif old.target.uses_since and not job.spec.target.uses_since:
-        # The row says that the job's history may have windows.
+        # The job no longer uses `{{ since }}`, but keeps a row here. That tells readers of its
+        # periods to look for windows in its history.
         insert_new_rows(conn, job_windows, [{"job_id": job.id, "covered_until": now}])
 
 

@@ -13,7 +13,7 @@ past_schedules = Table(
     sqlite_with_rowid=False,
 )
 
-# See `Pause`.
+# The past and present pauses of jobs and monitors, which explain why a period has no run.
 past_pauses = Table(
     "past_pauses",
     metadata,
@@ -26,7 +26,7 @@ past_pauses = Table(
 PAUSED_BY_RULE = "by_rule AND ended_at IS NULL"
 partial_index("past_pauses_by_rule", past_pauses.c.subject_id, where=PAUSED_BY_RULE)
 
-# See `Mark`. The subject is a job or a monitor.
+# The latest mark of each period. `subject_id` is that of a job or a monitor.
 period_marks = Table(
     "period_marks",
     metadata,
@@ -59,7 +59,8 @@ Index(
 )
 Index("undone_periods_listed", undone_periods.c.listed_at)
 
-# The periods whose executions retention spares for an entry: its own, and its parents'.
+# Retention keeps the executions of these periods, so that an entry on the list can be repaired.
+# Each entry has a row for its own period, and one for each period of a parent that it needs.
 retained_periods = Table(
     "retained_periods",
     metadata,
@@ -80,7 +81,7 @@ expired_undone_periods = Table(
     sqlite_with_rowid=False,
 )
 
-# The problems about undone work that have yet to be reported.
+# Warnings about undone work, which wait here until the check of components opens their incident.
 undone_warnings = Table(
     "undone_warnings",
     metadata,

@@ -126,7 +126,8 @@ def write_runs(
     for job_id in {job.id for job in finished_jobs if job and job.spec.target.overlaps_per_worker}:
         open_queued_runs(tx.conn, tx.statements, job_id)
     ended = [execution for update in updates for execution in update.changed]
-    # A run is skipped here only in favour of another one.
+    # A deferred run is skipped only because another run of its job takes its place, so it raises no
+    # alert about a missed run.
     running = {execution.job_id for execution in ended if execution.state is State.SKIPPED}
     record_outcomes(tx, ended, running=running, limits=tx.cache.limits, now=now)
     return updates

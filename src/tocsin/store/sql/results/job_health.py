@@ -48,7 +48,9 @@ def update_job_health(
     """Store the jobs' health and deadlines, and signal failures, misses and recoveries."""
     if results := omit_custom_successes(tx, ended.results):
         add_signals(tx, _record_results(tx, results, trouble, limits, now), now=now)
-    if ended.purged:  # This also gives up the fire times that were skipped behind those runs.
+    # Purging a pool's queue also gives up the fire times that were skipped because the purged runs
+    # were still waiting.
+    if ended.purged:
         settle_lost_periods(tx.conn, ended.purged, check_again=True)
     if ended.waited:
         end_alerts_of_waits(tx, ended.waited)
@@ -90,7 +92,8 @@ def _record_results(
     ]
     delayed = {} if limits is NO_LIMITS else _late_or_slow_signals(last, failures, limits)
     if trouble.down or trouble.deadlines or failing or earlier:
-        # After the writes above, which may have waited for a sweep that opened an incident.
+        # Look for open incidents only after writing the jobs' health. Those writes may have waited
+        # for the periodic sweep, whose new incident this transaction must then see and close.
         succeeded = last.keys() - failures.keys()
         down = find_alerting_subjects(conn, succeeded)
         down |= succeeded & {signal.id for signal in earlier}

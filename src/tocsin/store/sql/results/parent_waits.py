@@ -55,14 +55,17 @@ CATCH_UP_RECHECK: Millis = 5 * SECOND
 MAX_CAUSES = 50
 
 READS_PER_BACKLOG = 20
-"""Finding the namespaces reads all due waits, so one with more of them gets a longer turn."""
+"""A namespace's turn has at least this fraction (one in 20) of its due waits.
+
+Dividing the waits by namespace reads all of them, so short turns would make that quadratic.
+"""
 
 MAX_SHARES = 10
-"""The longest turn, in shares."""
+"""A namespace's turn has at most this many times the usual number of waits."""
 
 wait = parent_waits.c
 
-# Prebuilt: building these statements takes longer than running them.
+# These statements are built once, because building them takes longer than running them.
 _IS_WAITING = in_ids(executions.c.id), text(AWAITS_PARENTS)
 _TRY_LOCK = select(executions).where(*_IS_WAITING).with_for_update(skip_locked=True)
 _WAITING = select(executions.c.id).where(*_IS_WAITING)
@@ -246,7 +249,9 @@ class WaitResolver:
         )
         decisions = {}
         for run in runs:
-            if (job := definitions.get(run.job_id)) is None:  # Unreadable: report it as missed.
+            # This node cannot decode the job, so it cannot check the parents. Giving up reports the
+            # run as missed, whereas waiting would be silent.
+            if (job := definitions.get(run.job_id)) is None:
                 record = run.parent_wait or ParentWait(since=run.due)
                 decisions[run.id] = Decision(outcome=Outcome.GIVE_UP, wait=record, check_at=now)
                 continue
@@ -281,7 +286,8 @@ class WaitResolver:
     ) -> list[Execution]:
         """Apply the overlap policy to a run that is due now; return nothing if that must wait."""
         overlap, now = job.spec.execution_overlap, self._now
-        due = max(now, run.due) if run.trigger is TriggerKind.RETRY else now  # Retries are paced.
+        # A bulk retry spreads its runs over time, so a retry keeps a due time that is still ahead.
+        due = max(now, run.due) if run.trigger is TriggerKind.RETRY else now
         run = replace(_with_wait(run, decision.wait), reason=None, due=due, available_at=due)
         if run.trigger is TriggerKind.SCHEDULE and not job.spec.schedule.is_on_demand:
             self._tx.periods.released.append((job, run))
@@ -299,7 +305,9 @@ class WaitResolver:
         if admission.replaces:
             queued = self._replace_runs(job.id)
         if overlap is Overlap.REPLACE:
-            del live[job.id]  # The next of its runs must find this one stored.
+            # The job's next released run must replace this one, and so has to find it in the
+            # database. Without the job's counts, it waits for the next transaction.
+            del live[job.id]
         else:
             live[job.id] = replace(
                 counts, running=counts.running + (not queued), queued=counts.queued + queued
@@ -370,5 +378,6 @@ def _wait_rows(
         }
         for need in unmet
     ]
-    # A run that waits only for its check needs a row too.
+    # A run without an unmet parent still needs a row, because only these rows make maintenance
+    # check it again. That row names the job itself as the parent.
     return rows or [row | {"parent_id": run.job_id, "period": 0, "report_from": None}]

@@ -1,7 +1,7 @@
-"""Giving each job that follows a parent without a schedule a run for that parent's success.
+"""Creating the runs of the children of a parent that has no schedule, when that parent succeeds.
 
-A small family gets its runs in the transaction of the success. A large one gets them from an
-operation, a page in each step.
+A parent with few children gets their runs in the transaction of its success. For one with many,
+that transaction stores an operation, which maintenance continues with a page in each step.
 """
 
 from collections import deque
@@ -32,10 +32,10 @@ from tocsin.store.sql.results.finished_runs import record_outcomes
 from tocsin.store.sql.results.parent_waits import WAITS_PER_TRANSACTION
 
 CHILDREN_PER_PAGE = 200
-"""The largest family that needs no operation. A large definition counts as several children."""
+"""The most children that get their runs at once. A large definition counts as several."""
 
 STARTED_AT_ONCE = 500
-"""After this many children of small families, a transaction leaves the others to operations."""
+"""After this many children of several parents, a transaction leaves the rest to operations."""
 
 link = job_parents.c
 _PAGE = CHILDREN.where(link.job_id > bindparam("after"), link.job_id <= bindparam("last")).limit(
@@ -84,7 +84,7 @@ class _Starter:
         self._skipped: list[Execution] = []
 
     def finish(self, successes: Sequence[Inheritance]) -> bool:
-        """Start the small families and queue the others; return whether there were any others."""
+        """Create the runs below parents with few children; return whether any were postponed."""
         conn, has_queued = self._tx.conn, False
         pending = deque(map(Start, dict.fromkeys(successes)))
         while pending:
