@@ -1,1 +1,36 @@
-"""The scheduling engine: loops that claim due executions, run them and record the results."""
+"""The scheduling engine: loops that claim due executions, run them and record the results.
+
+A node works under a *lease*, which it renews every second. Each lease has an *incarnation*, a
+random id that the store checks in the node's writes. If a lease expires, another node *revokes* it
+and *rescues* its claims. The *buffer* holds the node's claims until their results are stored. A
+*slot* is the right to make one concurrent call, and a *lane* is the share of the slots that one
+origin gets. ``domain.claims`` explains claims and *exact* jobs. Everything else that a node does
+regularly is a task in ``maintenance``.
+
+For example, a job is due at 12:00:00. About a second earlier, ``PrefetchLoop`` (``claim_loops``)
+claims its run through ``Claimer``. An exact job would be claimed by ``DueClaimLoop``, at 12:00:00.
+``Dispatcher`` holds the claim until it is due, and ``LaneScheduler`` gives it a slot.
+``CallRunner`` makes the call, and ``settle_attempt`` decides between success, retry and failure.
+``Recorder`` stores that result with many others in one transaction, and only then does the claim
+leave the buffer.
+
+What must stay true:
+
+- A node that cannot prove its lease starts no call.
+- Memory is bounded. A hanging target blocks only its lane, and the excess waits in the database.
+- A node regularly rereads its own claims (``claim_recovery``), because a claim may have committed
+  although its acknowledgement was lost.
+- A deferred attempt is stored before its call, and its execution stays ``claimed`` without a node.
+  A worker can therefore report at once, and the attempt survives the node's death.
+- Exact jobs have their own claim loop and a sixteenth of the slots, so they do not wait behind
+  large batches.
+- Steps grow with the sustained load (``pace``), up to 25 ms, because a wakeup or a commit costs as
+  much as many runs.
+- Overload stays with the namespaces that cause it. ``Backlog`` finds them in samples of the overdue
+  work, and calls them *behind*. ``FairClaimLoop`` then claims for the others, whose calls and
+  results are *favoured*: they go first, in reserved slots. No index has the namespace, since every
+  fire would pay for it. Each such claim therefore resumes where the last one ended, and what it
+  misses waits in the backlog.
+- With several namespaces, claims are short, because each waits for the others'. With a single
+  writer they also overtake queued writes, unless they work off a backlog.
+"""

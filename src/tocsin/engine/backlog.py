@@ -23,7 +23,7 @@ INTERVAL = 0.05
 """Seconds between two checks."""
 
 SOLE_NAMESPACE_INTERVAL = 0.5
-"""The same if no namespace can delay another, so that only saturation is of interest."""
+"""Seconds between two checks if there is only one namespace, so that only saturation matters."""
 
 SAMPLE_SIZE = 100
 
@@ -47,7 +47,7 @@ class Saturation(NamedTuple):
     lag: Millis
     """The age of the oldest overdue work, at its highest."""
     namespaces: frozenset[str]
-    """Those that cause it."""
+    """The namespaces that cause the backlog."""
 
 
 class _Run(NamedTuple):
@@ -146,7 +146,8 @@ class Backlog:
             for source, sample in self._in_store.items()
             if at - sample.at < SAMPLE_LIFETIME
         }
-        # Without a lease nothing starts, whatever the load.
+        # A node without a lease starts nothing, whatever its load, so overdue work is then no sign
+        # of a backlog.
         samples = [*self._in_store.values(), self._sample_lanes(at)] if self._lease.held else []
         lag = self._find_causes(samples, at)
         change = 1_000 * (elapsed if lag >= SATURATED_LAG else -elapsed)
@@ -184,7 +185,8 @@ class Backlog:
             oldest = 0
             for namespace, late, job_id, lane in sample.items:
                 if job_id in busy_jobs:
-                    continue  # It delays only itself.
+                    # This job is at its own limit of concurrent calls, which delays no other job.
+                    continue
                 if lane is not None:
                     lanes_of[namespace].add(lane)
                 if lane in slow_lanes:

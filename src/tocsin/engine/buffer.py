@@ -36,7 +36,7 @@ class ClaimStage(Enum):
     """Removed from the buffer; only stale references remain."""
 
 
-# Enum aliases for speed; see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses these aliases.
 _WAITING = ClaimStage.WAITING
 _READY = ClaimStage.READY
 _GONE = ClaimStage.GONE

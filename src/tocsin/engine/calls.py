@@ -49,7 +49,7 @@ Their responses return together. Larger batches lengthen each turn of the event 
 handshakes, which take several turns, make lone jobs a second late.
 """
 
-# Enum aliases for speed; see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses these aliases.
 _CALLING = ClaimStage.CALLING
 _RECORDING = ClaimStage.RECORDING
 
@@ -127,7 +127,8 @@ class CallRunner:
                 self._requeue_claim(buffered)
                 may_continue = False
                 break
-            except Exception as error:  # noqa: BLE001  # an internal error, which is logged
+            except Exception as error:  # noqa: BLE001
+                # A bug fails only this run. The error is logged, and the other calls go on.
                 buffered.stage = ClaimStage.CALLING
                 self._on_result(buffered, error)
                 continue
@@ -146,11 +147,14 @@ class CallRunner:
         """Run a call in an asyncio task, for targets that ``Caller.begin`` cannot start."""
         claim = buffered.claim
         if buffered.stage is not ClaimStage.STARTING:
-            self._release_slot(buffered)  # Dropped before it started.
+            # The run was cancelled between the creation of this task and its start.
+            self._release_slot(buffered)
             self._on_free()
             return
         if not self._lease.held:
-            # Time has passed since the slot was given: the loop starved or the process stopped.
+            # The lease was valid when this call got its slot, but has run out since, because the
+            # event loop was blocked or the process was suspended. No call may start without a
+            # lease.
             self._release_slot(buffered)
             self._requeue_claim(buffered)
             return
@@ -172,7 +176,8 @@ class CallRunner:
                 self._requeue_claim(buffered)
         except asyncio.CancelledError:
             self._finish_call(buffered, self._build_cancelled_execution(buffered))
-        except Exception as error:  # noqa: BLE001  # an internal error, which is logged
+        except Exception as error:  # noqa: BLE001
+            # A bug fails only this run. The error is logged, and the other calls go on.
             self._on_result(buffered, error)
         else:
             self._on_response(buffered, result)
@@ -219,7 +224,8 @@ class CallRunner:
                     retry_after=result.retry_after,
                 )
             )
-        except Exception as error:  # noqa: BLE001  # an internal error, which is logged
+        except Exception as error:  # noqa: BLE001
+            # A bug fails only this run. The error is logged, and the other calls go on.
             outcome = self._fail_after_internal_error(buffered, error)
         self._finish_call(buffered, outcome)
 
@@ -235,7 +241,8 @@ class CallRunner:
     def _finish_call(self, buffered: BufferedClaim, outcome: Execution) -> None:
         self._release_slot(buffered)
         self._on_free()
-        # If the claim was removed, its outcome is already decided.
+        # If the claim has left the buffer meanwhile, as when the lease was lost, another node
+        # decides its outcome, and this result is discarded.
         if buffered.stage is _CALLING:
             self._submit_result(buffered, outcome)
 
@@ -289,9 +296,12 @@ class CallRunner:
         """Abort a running call; it ends as cancelled."""
         call = self.in_progress.get(buffered)
         if buffered.claim.job.spec.target.deferral is not None:
-            return  # Its target learns of a cancellation from the response to a heartbeat.
+            # A deferred run is not aborted here. Its worker learns of the cancellation from the
+            # response to its next heartbeat.
+            return
         if isinstance(call, asyncio.Task):
-            call.cancel()  # The task cleans up.
+            # The task handles its cancellation: it frees the slot and records the result.
+            call.cancel()
         elif call is not None:
             call.abort()
             self._finish_call(buffered, self._build_cancelled_execution(buffered))
@@ -316,7 +326,9 @@ class CallRunner:
         tasks = []
         for buffered, call in tuple(self.in_progress.items()):
             if buffered.stage is ClaimStage.STARTING:
-                continue  # It has not begun, and will not.
+                # This call has not begun. Shutdown has released its claim, so its task ends without
+                # calling.
+                continue
             if buffered.stage is ClaimStage.CALLING:
                 self._submit_result(
                     buffered,
@@ -324,7 +336,9 @@ class CallRunner:
                         buffered.claim.execution,
                         buffered.claim.job,
                         node=self._node_name,
-                        # The call has started, even if the clock was set back since.
+                        # `rescue_execution` infers from the time whether the call may have started.
+                        # This one has, so never pass a time before its start, even if the clock was
+                        # set back.
                         now=max(self._clock.now(), buffered.leaves_at),
                     ),
                 )

@@ -60,10 +60,11 @@ class ClaimCapacity:
         self._lanes = lanes
         self._max_held = max_held
         self._max_in_flight = max_in_flight
-        # Generous, so that a burst to one target can be claimed ahead. ``saturated`` detects a
-        # hanging target much earlier.
+        # One lane may fill half of the buffer, so that a burst to one target can be claimed ahead.
+        # `saturated_lanes` stops the claims for a hanging target long before that.
         self._max_held_per_lane = max(1, max_held // 2)
-        # Reserved for exact claims when a burst fills the buffer.
+        # This much of the buffer is kept for runs that are claimed only when they can start, so
+        # that a burst of other runs cannot block them.
         self._reserve = min(math.ceil(max_in_flight / RESERVE), max_held // 2)
         self._waiters: dict[Callable[[], None], CapacityWaiter] = {}
         """Keyed by callback."""

@@ -70,7 +70,8 @@ class ClaimLoop:
         Later work waits for the poll, since all nodes are notified and another usually claims it.
         """
         now = self._clock.now()
-        # The work was planned by this clock reading, which may be set back before the next claim.
+        # Remember the latest time at which work was planned. If the clock is set back before the
+        # next claim, `ClockRewind` detects the jump from this value.
         self._claimer.latest = max(self._claimer.latest, now)
         soon = now + max(self._lookahead_ms, self._poll)
         if due_at <= min(self._next_claim_at, soon) + LEAD_TIME:
@@ -98,7 +99,8 @@ class ClaimLoop:
         self.last_step = self._clock.monotonic()
         if claimed is None:
             return now + self._poll
-        # If work remains but none was claimed, the dispatcher wakes this loop.
+        # Claim again at once only after progress. If work remains but none could be claimed, the
+        # node is full, and the dispatcher wakes this loop when it has room.
         if claimed.more and (claimed.claims or claimed.closed):
             return now
         return self._next_poll_time(now, claimed.wake_at)
@@ -139,11 +141,15 @@ class ClaimLoop:
                 self.on_revoked(error.incarnation)
                 await asyncio.sleep(self._poll / 1_000)
                 continue
-            except Exception as error:  # noqa: BLE001  # a loop outlives every error
+            except Exception as error:  # noqa: BLE001
+                # No error may end this loop, or the node would stop running jobs. It is logged and
+                # retried.
                 await asyncio.sleep(self._backoff.record_failure(error))
                 continue
             self._backoff.record_success()
-            # Hints are gathered for a step, unless a backlog or a pool's rate cannot wait.
+            # Wait a moment before the next claim, so that one claim serves many notifications of
+            # new work. Wait less if work is already waiting, or a pool's rate limit allows the next
+            # run sooner.
             step = self._gathering_time(now) if poll_at > now else 0
             step = max(step, MIN_STORE_STEP)
             gathered_at = self._clock.monotonic() + step / 1_000
@@ -212,7 +218,8 @@ class DueClaimLoop(ClaimLoop):
         self._next = NEVER if claimed.exact_at is None else claimed.exact_at
         self._pool_at = claimed.pool_at or NEVER
         if turned_away:
-            # A lane is nearly full: a large claim would mostly be released again.
+            # Some claimed runs found no free slot and had to be released, so their target's lane is
+            # nearly full. Ask for fewer next time.
             self._slots = max(1, 2 * (need_slots - turned_away))
         elif need_slots:
             self._slots = min(BATCH, 2 * self._slots)
@@ -260,12 +267,15 @@ class PrefetchLoop(ClaimLoop):
         capacity = self._capacity
         saturated = capacity.saturated_lanes()
         skipped = saturated | capacity.busy_jobs()
-        # Turns are for one loop, and shorter ones are more even.
+        # Use small claims, and leave the other loop's work to it, if that loop expects work or
+        # several namespaces are behind. Those namespaces take turns claim by claim, which is fairer
+        # with small ones.
         hurried = self._exact.expects_claims() or len(self._backlog.behind) > 1
         batch = SMALL_BATCH if hurried or self._claimer.is_shared else BATCH
         ahead = min(batch, capacity.ahead_limit)
         slots = self._exact.claim_limit
-        # The two loops skip different busy lanes.
+        # One request can serve both loops only while no lane is busy, because they skip different
+        # lanes.
         is_separate = hurried or self._backlog.behind or saturated or capacity.full_lanes()
         if is_separate or ahead + slots > capacity.remaining:
             slots = 0
@@ -288,8 +298,9 @@ class PrefetchLoop(ClaimLoop):
             # After an idle period, claim as early as possible, in case a burst follows.
             return min(poll_at, wake_at - self._lookahead_ms)
         if self._has_claimed and not self._claimer.is_alone:
-            # A node claims what has come into reach since any node's last poll. At equal
-            # intervals, the one that follows the longest gap would always get the most.
+            # A poll claims all work that has come within the horizon since any node's last poll.
+            # With fixed intervals, the node that polls after the longest gap would always get the
+            # most, so vary the interval.
             early = crc32(f"{self._lease.incarnation}{now}".encode()) % (self._poll // 2)
             return min(poll_at, now + self._poll - early)
         return poll_at
@@ -299,6 +310,7 @@ class PrefetchLoop(ClaimLoop):
         claimed = result.claimed
         self._exact.record_result(now, result)
         if claimed.wake_at is not None and claimed.wake_at <= now + self._claimer.horizon:
-            # Everything within the horizon that can be claimed ahead is already claimed.
+            # This claim has taken all work within the horizon that can be claimed ahead. What
+            # remains there belongs to the other loop, so do not wake up for it.
             return replace(claimed, wake_at=None)
         return claimed

@@ -73,7 +73,9 @@ class ClaimReconciler:
                     pause = self._interval
             except LeaseRevoked as error:
                 self.on_revoked(error.incarnation)
-            except Exception as error:  # noqa: BLE001  # a loop outlives every error
+            except Exception as error:  # noqa: BLE001
+                # No error may end this loop, or lost claims would never run. It is logged and
+                # retried.
                 await asyncio.sleep(self._backoff.record_failure(error))
                 continue
             else:

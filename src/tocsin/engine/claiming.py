@@ -122,7 +122,8 @@ class Claimer:
                 namespace, narrowed = turn
                 outcome = await self._run_claim_request(narrowed)
                 turns.record(namespace, narrowed, outcome.claimed)
-                # The loop comes back at once for the other namespaces.
+                # This request served only one namespace. Report work as due now, so that the loop
+                # claims again at once for the others.
                 claimed = replace(outcome.claimed, wake_at=now, exact_at=now)
                 return outcome._replace(claimed=claimed)
             return await self._run_claim_request(request)
@@ -172,7 +173,8 @@ class Claimer:
             if incarnation != self.lease.incarnation:
                 raise LeaseRevoked(incarnation)
             if claimed.closed:
-                # Publish before their replacements start.
+                # Announce the cancelled runs before buffering the new ones, so that a replaced call
+                # is aborted before its replacement starts.
                 self._bus.publish(ExecutionsChanged(executions=claimed.closed))
             await self._buffer_claims(incarnation, claimed, fetch)
             self.dispatcher.capacity.payloads.add(claimed, self.clock.monotonic())

@@ -152,7 +152,9 @@ class SharedClock:
             self._counted_at = responded_at
         before = self._shift
         self._low, self._high, self._known_at = low, high, responded_at
-        if counts or not low <= before <= high:  # The middle of a slow sample may be far off.
+        # The midpoint of a slow sample may be far from the true time, so use it only if the present
+        # estimate lies outside that sample's bounds.
+        if counts or not low <= before <= high:
             half = (high - low) / 2
             self._shift = low + half - min(half, LATE_BIAS)
         return self._shift - before

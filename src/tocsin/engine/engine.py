@@ -66,7 +66,7 @@ from tocsin.store.port import Node, Store  # noqa: TID251
 
 log = structlog.stdlib.get_logger("tocsin.engine")
 
-# Enum aliases for speed; see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses these aliases.
 _PENDING, _CLAIMED, _SKIPPED = State.PENDING, State.CLAIMED, State.SKIPPED
 
 
@@ -324,7 +324,8 @@ class Engine:
                 MaintenanceTask(name="outbox", has_work=self.outbox.has_work, step=self.outbox.step)
             )
         if self.clock_sync.is_needed:
-            # Separate from the heartbeat, which must not wait for a valid sample.
+            # Comparing clocks can take several tries. It has its own task, so that it never delays
+            # the renewal of the lease.
             tasks.append(
                 MaintenanceTask(
                     name="clock",
@@ -349,9 +350,12 @@ class Engine:
         try:
             await self.rollups.step(now)
         except StoreUnavailable:
-            raise  # Retried soon; until then, uncounted history must stay.
+            # The database is down, and the step is retried soon. Delete nothing until the history
+            # has been counted.
+            raise
         except Exception:
-            await self.retention.step(now)  # A lasting failure must not let the disk fill up.
+            # Counting may fail for good. Delete expired history anyway, or the disk would fill up.
+            await self.retention.step(now)
             raise
         await self.retention.step(now)
 
@@ -502,7 +506,8 @@ class Engine:
     def _on_revoked(self, incarnation: str) -> None:
         """Drop all claims and results after losing the lease; the next heartbeat re-registers."""
         if incarnation != self.lease.incarnation:
-            return  # Already handled.
+            # The loss of that lease has been handled, and the node may already have a new one.
+            return
         log.error(
             "lease.lost",
             incarnation=incarnation,
@@ -518,7 +523,8 @@ class Engine:
         self.fire_exact.notify_due(due_at)
 
     def _on_event(self, event: ChangeEvent) -> None:
-        if isinstance(event, CallsStarted):  # for each call, and ``match`` is slow
+        # This event comes for every call and needs no action, so return before the slower `match`.
+        if isinstance(event, CallsStarted):
             return
         match event:
             case JobsChanged():
@@ -532,16 +538,16 @@ class Engine:
                 if event.deferred:
                     self._meter.record_deferred_results(event.executions)
                     log_outcomes(event.executions)
-                # Drop the claims of ended executions. This node's own results are already dropped.
+                # Wake the claim loops for pending runs, and drop the claims of runs that have ended
+                # elsewhere. The claims of this node's own results are gone already.
                 ended = []
                 for execution in event.executions:
                     state = execution.state
                     if state is _PENDING:
                         due_at = execution.available_at or execution.due
                         if self.claimer.pools_waiting:
-                            self.fire_exact.notify_due(
-                                execution.due
-                            )  # A retry frees its pool slot.
+                            # While it waits for its retry, another run can have its pool slot.
+                            self.fire_exact.notify_due(execution.due)
                         (self.fire_exact if execution.exact else self.fire).notify_due(due_at)
                         continue
                     if state is _CLAIMED:

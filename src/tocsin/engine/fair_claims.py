@@ -11,10 +11,14 @@ from tocsin.engine.claiming import Claimer
 from tocsin.store.port import ClaimResult, ClaimScope, JobStore
 
 POLL: Millis = 100
-"""Short, because a request reads all work that has come within reach since the last one."""
+"""The poll interval. It is short, because a request reads all work since the previous one."""
 
 MAX_STEP: Millis = 10
-"""The node's load is not that of these namespaces, so it hardly lengthens their steps."""
+"""The longest wait between two claims.
+
+The other loops wait longer as the node's load grows. That load comes from the namespaces that are
+behind, so it should hardly slow this loop down.
+"""
 
 LOOK_BACK: Millis = SECOND
 """How far back work is read again, after a hint or for lack of a slot."""
@@ -81,7 +85,8 @@ class FairClaimLoop(ClaimLoop):
         super().notify_due(due_at)
 
     def _gathering_time(self, now: Millis) -> Millis:
-        # Hints were gathered during the request too.
+        # Notifications of new work also accumulated during the last request, so subtract its
+        # duration from the wait.
         return min(MAX_STEP, super()._gathering_time(now)) - (self._clock.now() - now)
 
     def _schedule_poll(self, poll_at: Millis) -> None:
@@ -109,7 +114,8 @@ class FairClaimLoop(ClaimLoop):
         self._namespaces = frozenset((await self._store.storage_usage()).by_namespace)
         self._listed_at = self._clock.monotonic()
         if self._announced != NEVER:
-            # Only now, since it may be the backlog's own work, and reading ahead again is costly.
+            # Another node announced work of an unknown namespace. It is probably part of the
+            # backlog, and reading ahead again is costly, so do that only once for each listing.
             self._look_back(self._announced, ahead=True)
             self._announced = NEVER
 
@@ -121,12 +127,14 @@ class FairClaimLoop(ClaimLoop):
         self._full_since = {lane: self._full_since.get(lane, now) for lane in full}
         scope = ClaimScope(
             skipped_namespaces=self._dispatcher.yielding,
-            # The clock may have been set back.
+            # If the clock was set back, the last request ended in the future. Never begin later
+            # than now.
             since=min(self._since, now),
             ahead_since=min(self._ahead_since, now + self._claimer.horizon),
             urgent=True,
         )
-        # Hints that arrive during the request lower these again.
+        # Reset the bounds before the request. A notification of new work that arrives meanwhile
+        # lowers them, and is kept when they are set below.
         self._since = self._ahead_since = NEVER
         since, ahead_since = scope.since, scope.ahead_since
         try:
@@ -134,14 +142,16 @@ class FairClaimLoop(ClaimLoop):
                 now, ahead=ahead, exact=exact, busy_lanes=full, scope=scope
             )
             resume_at = NEVER if claimed.resume_at is None else claimed.resume_at
-            # A lane that has just become full will soon have its reserved slots.
+            # This request skipped the full lanes. One that has just become full will soon free the
+            # slots that are reserved for these namespaces, so read its recent work again next time.
             is_waiting = any(now - at < LOOK_BACK for at in self._full_since.values())
             again = now - LOOK_BACK
             since = max(since, again) if is_waiting or turned_away or not exact else now
             ahead_since = (
                 max(ahead_since, again) if is_waiting or not ahead else now + self._claimer.horizon
             )
-            # Each bound only advances, as ``resume_at`` may belong to the other.
+            # `resume_at` is the earliest unclaimed time of both kinds of work, so it may lie before
+            # one bound's previous value. Never move a bound back because of it.
             since = max(scope.since, min(since, resume_at))
             ahead_since = max(scope.ahead_since, min(ahead_since, resume_at))
         finally:

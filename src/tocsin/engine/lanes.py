@@ -101,7 +101,9 @@ class LaneScheduler:
             while waiting and waiting[0].priority != PREFETCHED:
                 earlier.append(waiting.popleft())
             waiting.extendleft(sorted(earlier + first, key=_priority)[::-1])
-            self._queue.discard(lane)  # Move it to the front.
+            # Remove the lane from the queue, so that it is added again below with the higher
+            # priority of its new first claim.
+            self._queue.discard(lane)
         self._schedule_lane(lane, new=new)
 
     def set_yielding(self, namespaces: frozenset[str]) -> None:
@@ -188,7 +190,8 @@ class LaneScheduler:
             calling = self._calling.get(lane, 0) + 1
             if not waiting:
                 del self._ready[lane]
-            # The only queued lane stays queued while no limit is near; its rank does not matter.
+            # If this is the only lane with waiting calls and it is far from its limit, leave it in
+            # the queue. Its rank decides nothing then, and updating that for every call is costly.
             stays = waiting and len(ranks) == 1 and ranks[lane] >= 0 and calling < self._eager
             if not stays:
                 self._queue.discard(lane)
@@ -196,7 +199,9 @@ class LaneScheduler:
             of_job = self._calling_of_job.get(job_id, 0)
             if of_job >= self._max_per_job:
                 aside = self._deferred.setdefault(job_id, {}).setdefault(lane, deque())
-                if buffered.set_aside:  # Resumed, but another lane took the slot.
+                # This claim had already waited for its job's limit, and another lane took the free
+                # slot first. It keeps its place at the front.
+                if buffered.set_aside:
                     aside.appendleft(buffered)
                 else:
                     buffered.set_aside = True
@@ -221,7 +226,8 @@ class LaneScheduler:
             buffered.slow = False
             _decrement_count(self._slow, lane)
         rank = self._ranks.get(lane)
-        # The rank of the only queued lane does not matter.
+        # The lane now has one call less, which improves its rank. Skip the update if it is the only
+        # queued lane, or already goes first.
         if self._ready and (rank is None or (rank > URGENT and len(self._ranks) > 1)):
             self._queue.discard(lane)
             self._schedule_lane(lane, warm=True)
@@ -244,11 +250,14 @@ class LaneScheduler:
             del self._ready[buffered.lane]
             self._queue.discard(buffered.lane)
         elif buffered.priority < waiting[0].priority:
-            # The remaining claims must not inherit its rank.
+            # The lane was ranked by the removed claim, which had a higher priority than the others.
+            # Rank it again.
             self._queue.discard(buffered.lane)
             self._schedule_lane(buffered.lane)
         if aside is not None and buffered.set_aside:
-            self._resume_deferred_claims(execution.job_id)  # Its slot is still free.
+            # The removed claim had been resumed for a free slot of its job. Give that slot to the
+            # next one.
+            self._resume_deferred_claims(execution.job_id)
 
     def clear(self) -> None:
         """Drop queued claims; running calls still release their slots."""
@@ -367,7 +376,9 @@ class LaneScheduler:
             index += 1
         waiting.insert(index, buffered)
         if buffered.priority != PREFETCHED:
-            self._queue.discard(lane)  # Move it to the front.
+            # Remove the lane from the queue, so that it is added again below with the higher
+            # priority of its new first claim.
+            self._queue.discard(lane)
         self._schedule_lane(lane)
 
     def _schedule_lane(self, lane: int, *, warm: bool = False, new: bool = False) -> None:
@@ -379,7 +390,8 @@ class LaneScheduler:
         if (priority := waiting[0].priority) < EXACT:
             self._queue.add(lane, FIRST, front=False)
         elif priority == EXACT:
-            # An exact claim has a free slot, and its checks are valid only now.
+            # An exact claim was made for a free slot, and its checks, such as that for overlap,
+            # hold only if it starts now. It goes ahead of the runs that were claimed in advance.
             self._queue.add(lane, URGENT, front=True)
         elif calling < self._eager or calling - self._slow.get(lane, 0) < self._eager:
             rank = calling if not new else LONE if len(waiting) == 1 else NEW

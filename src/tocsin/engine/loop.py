@@ -59,7 +59,8 @@ class LoopBackoff:
         if isinstance(error, StoreError):
             self.last_error = str(error)
             self._meter.count_store_error(error)
-            # The cluster logs elections once, for all loops.
+            # Log only the first error of a series. `NotLeader` means an election, which the cluster
+            # logs once for all loops.
             if self._count == 1 and not isinstance(error, NotLeader):
                 log.error("store.failed", loop=self._loop, code=error.code, error=self.last_error)
         else:
@@ -88,7 +89,8 @@ async def run_periodically(
             await step()
         except LeaseRevoked as error:
             on_revoked(error.incarnation)
-        except Exception as error:  # noqa: BLE001  # a loop outlives every error
+        except Exception as error:  # noqa: BLE001
+            # No error may end a maintenance task. It is logged, and the step is retried.
             max_delay = _resolve_interval(interval) or MAX_BACKOFF
             await asyncio.sleep(min(max_delay, backoff.record_failure(error)))
             continue

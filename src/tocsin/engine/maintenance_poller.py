@@ -23,7 +23,8 @@ class WorkPoller:
     ) -> None:
         self._store = store
         self._clock = clock
-        # At most 1 s: a long gap between polls would count as an outage.
+        # Poll at least once a second. These polls also wake the task that records that Tocsin is
+        # running, and a long gap in that record would count as an outage.
         self._interval = min(1.0, interval / 1_000)
         self._backoff = LoopBackoff("lookout", meter)
         self._waiting: dict[asyncio.Future[None], WorkPredicate] = {}
@@ -56,7 +57,9 @@ class WorkPoller:
         try:
             pending = self._pending = await self._store.pending_work(now, key=RULES)
             due = [waiter for waiter, has_work in self._waiting.items() if has_work(pending, now)]
-        except Exception as error:  # noqa: BLE001  # each task finds out for itself
+        except Exception as error:  # noqa: BLE001
+            # Without a result, wake all tasks. Each then runs its own query, and reports its own
+            # error.
             self._backoff.record_failure(error)
             self._pending, due = None, list(self._waiting)
         else:

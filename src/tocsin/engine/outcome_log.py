@@ -20,7 +20,7 @@ BATCH_EVENT = "outcomes"
 Logging each line separately would cost more than its call.
 """
 
-# Enum aliases for speed; see domain/value.py.
+# Reading a member from its enum class is slow, so the code for every fire uses this alias.
 _SUCCEEDED = State.SUCCEEDED
 
 
@@ -70,7 +70,8 @@ def _build_log_fields(execution: Execution) -> dict[str, Any]:
     if attempts:
         last = attempts[-1]
         fields["attempt"] = last.number
-        fields["duration_ms"] = int(last.duration_ms * 10 + 0.5) / 10  # ``round`` takes longer.
+        # This rounds to one decimal place, and is faster than `round`.
+        fields["duration_ms"] = int(last.duration_ms * 10 + 0.5) / 10
         fields["lateness_ms"] = lateness(execution)
         if last.http_status is not None:
             fields["http_status"] = last.http_status

@@ -58,7 +58,8 @@ class Shutdown:
         try:
             await asyncio.wait_for(self._recorder.flush(), self.time_left)
         except TimeoutError:
-            log.error(  # noqa: TRY400  # the traceback of a time-out says nothing
+            # The traceback of a timeout would add nothing.
+            log.error(  # noqa: TRY400
                 "results.not_stored", count=self._recorder.waiting
             )
 
@@ -103,7 +104,9 @@ class Shutdown:
             except StoreError as error:
                 pause = backoff.record_failure(error)
                 if self._clock.monotonic() + pause > give_up_at:
-                    log.error(  # noqa: TRY400  # an answer of the store, not a bug
+                    # This is an error of the database and not a bug, so a traceback would add
+                    # nothing.
+                    log.error(  # noqa: TRY400
                         "give_back.failed", count=len(execution_ids), error=str(error)
                     )
                     return
@@ -119,7 +122,8 @@ class Shutdown:
         if not incarnation or self._recorder.waiting:
             return
         try:
-            # Claims whose commit looked failed: they were never buffered, so none has started.
+            # Release the runs of claim requests that seemed to fail but were committed. They never
+            # reached the buffer, so none has started.
             owned = await self._with_timeout(self._store.owned_job_versions(incarnation))
             await self._release_claims(
                 incarnation, [claim for claim in owned if not self._dispatcher.is_buffered(claim)]

@@ -49,6 +49,7 @@ class Turns:
         """Remember how far a namespace's turn has come."""
         until = request.ahead_until if request.ahead_limit else request.now
         self._resume_at[namespace] = until if result.resume_at is None else result.resume_at
-        # Runs that only join a queue add nothing to its rate, so it would get every turn.
+        # Rest a namespace whose turn started nothing, as when its runs only joined a queue. Its
+        # rate would stay the lowest, so it would get every turn.
         if not (result.more and (result.claims or result.closed)):
             self._rested_at[namespace] = request.now

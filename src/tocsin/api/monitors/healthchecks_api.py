@@ -126,7 +126,9 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         data = await read_body(request)
         saved = await check_service(request).save(data, version=_get_api_version(request))
         if read_check(data).has_unique_values:
-            data = {**data, "unique": None}  # It was applied, though no response shows it.
+            # The field `unique` has been applied, but no response contains it. Clear it, so that it
+            # is not reported as ignored.
+            data = {**data, "unique": None}
         status = 201 if saved.created else 200
         return await check_response(request, saved.view, status, sent=data, saved=True)
 

@@ -174,7 +174,8 @@ class PingMiddleware:
         except Exception:
             log.exception("ping.failed")
             return _text_response(500, "something went wrong inside Tocsin")
-        # A rejected ping would be a false alarm, and clients add parameters to bypass caches.
+        # Accept a ping with unknown query parameters, which clients add to bypass caches. Rejecting
+        # it would cause a false alarm.
         if query and query.keys() - ({"rid", "create"} if ping.create else {"rid"}):
             return response._replace(headers=(*response.headers, _IGNORED_PARAMETER))
         return response
@@ -192,7 +193,9 @@ class PingMiddleware:
 def _error_response(error: TocsinError) -> StaticResponse:
     match error:
         case NotLeader():
-            return _UNAVAILABLE  # It is passed on to the next leader.
+            # This node has just lost the leadership. That is not logged as a lost ping, because the
+            # request is passed on to the next leader.
+            return _UNAVAILABLE
         case StoreError():
             log.warning("ping.not_heard", error=str(error))
             return _UNAVAILABLE

@@ -133,7 +133,8 @@ def add_routes(app: FastAPI, context: ApiContext) -> None:
         return json_response(scheduler_json(await scoped(request).get(scheduler_id)))
 
     for route in app.routes[first:]:
-        assert isinstance(route, Route)  # noqa: S101  # added above
+        # The routes were added above, and all have this class.
+        assert isinstance(route, Route)  # noqa: S101
         alias, methods = route.path.removeprefix("/api/v1"), list(route.methods or ())
         app.add_api_route(alias, route.endpoint, methods=methods, include_in_schema=False)
 
@@ -144,7 +145,8 @@ def _program_response(
     """Respond to a report. A key that may not read sees only the programs that it registered."""
     ignore_fields(request, program.ignored_fields)
     caller, creator = get_caller(request), program.state.defined_by
-    # Version 0.1 did not record the creator. Any key becomes it by registering again.
+    # Version 0.1 did not record which key created a monitor. The next key that registers it again
+    # becomes its creator.
     unclaimed = creator is None and program.monitor.origin is MonitorOrigin.REPORT
     if caller.grant.allows(Action.READ) or creator == caller.scope.actor.name or unclaimed:
         return json_response(scheduler_json(program), status)

@@ -155,7 +155,8 @@ def retry(
         result = _post_action(server, ref, "retry", body)
     if dry_run:
         print_line(f"to retry: {result['found']:,} (at most once: {result['at_most_once']:,})")
-        if uncertain := result.get("uncertain"):  # Otherwise the server's warning says so.
+        # If the response does not list the uncertain periods, the server's warning mentions them.
+        if uncertain := result.get("uncertain"):
             print_line(f"left out: {describe_uncertain(uncertain)}")
     else:
         print_line(f"retries scheduled: {result['started']:,}, one every {interval}")

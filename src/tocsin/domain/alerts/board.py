@@ -110,7 +110,8 @@ class DailyWindow:
     def current_range(self, now: Millis) -> tuple[Millis, Millis] | None:
         """Return the start and end of the current window, or ``None`` outside a window."""
         opened = None
-        # A day has up to 25 hours, and more where a zone changed its date.
+        # Search two days back for the latest opening, because a day can have 25 hours, and more
+        # where a zone has changed its date.
         opening = self._opening_times.next_after(now - 2 * DAY)
         while opening is not None and opening <= now:
             opened, opening = opening, self._opening_times.next_after(opening)
@@ -241,7 +242,9 @@ def plan_board_update(
         return BoardPlan(send=None, check_at=board.window.next_opening(now))
     opened_at, closes_at = current
     if state is not None and state.opened_at >= opened_at:
-        if state.closed:  # its window was made longer, or the clock was set back
+        # The window's summary has been sent, and then the window was made longer or the clock was
+        # set back. Do not open it again.
+        if state.closed:
             return BoardPlan(send=None, check_at=board.window.next_opening(now))
         opened_at, closes_at = state.opened_at, min(state.closes_at, closes_at)
     else:

@@ -125,5 +125,6 @@ def release_channel(
 
 
 def _attempts_in_last_minute(channel: ChannelState, now: Millis) -> list[tuple[Millis, bool]]:
-    # Times far ahead were recorded before the clock was set back.
+    # Use the absolute difference, so that attempts recorded before the clock was set back do not
+    # block the channel until it catches up.
     return [attempt for attempt in channel.recent if abs(now - attempt[0]) <= MINUTE]

@@ -20,7 +20,9 @@ def find_unselected_channels(policy: AlertPolicy, named: Iterable[str]) -> dict[
         if rule.escalate_after is not None:
             selected.update(policy.resolve_channels(rule.escalate_to))
         if rule.scope in _EVERYTHING:
-            break  # No subject reaches a later rule.
+            # The first matching rule applies, and this one matches everything, so later rules are
+            # never used.
+            break
     reason = (
         "it is not a default channel, and no rule or monitor names it"
         if rule.channels is None

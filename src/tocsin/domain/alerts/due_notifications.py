@@ -119,7 +119,9 @@ def reconcile_outbox(
     incident before it closed, if the entries do not reflect that state yet.
     """
     if last_open is not None and not state.open:
-        # Only an open incident selects channels, and a failure is reported however short it was.
+        # The incident opened and closed within one transaction. Channels are chosen only for an
+        # open incident, so first queue the messages for that state: even the shortest failure is
+        # reported.
         opened, queued, _ = reconcile_outbox(last_open, entries, policy, channel_errors, now)
         entries = {entry.channel: entry for entry in queued}
         state = replace(
@@ -148,7 +150,9 @@ def reconcile_outbox(
         for entry in after
         if entry.channel not in errors and (time := _delivery_deadline(entry)) is not None
     ]
-    # An edit waits while its channel is busy, and must not hold up the alert about new subjects.
+    # A pending edit of a message has a low priority, and can wait long on a busy channel. Review
+    # the incident when the alert about its new subjects is due, so that the edit does not hold that
+    # up.
     checks += [
         time
         for entry in after
@@ -168,7 +172,8 @@ def schedule_notification(
         message = _message_for_closed_incident(state, entry, state.closed_at, now)
     if message is None:
         if not state.open and entry.digest is not None:
-            # The end of the digest is all that the channel receives, so a relapse is new to it.
+            # The channel knew of this incident only through a combined message, and gets no message
+            # about its end. Forget what it received, so that a relapse is announced as a new alert.
             entry = replace(entry, digest=None, received=None, unconfirmed=None)
         return replace(entry, pending=None, priority=None)
     notification_type, due_at = message
@@ -219,7 +224,8 @@ def begin_delivery(
         and (last.notification_type, last.open, last.in_digest)
         == (notification_type, state.open, False)
     ):
-        # A retry keeps its key, so the receiver may drop it. It confirms only the first attempt.
+        # A retry has the idempotency key of the first attempt, so the receiver may drop it as a
+        # duplicate. Its success therefore proves only that the first attempt's content arrived.
         receipt = replace(last, reminded_at=state.reminded_at)
     else:
         receipt = replace(
@@ -231,7 +237,8 @@ def begin_delivery(
             and entry.received
             and notification_type in {NotificationType.CHANGED, NotificationType.ACKNOWLEDGED}
         ):
-            # These notify nobody, so an alert that is due remains due.
+            # An edit or an acknowledgement draws nobody's attention. Record only that much as
+            # delivered, so that an alert that is due is still sent.
             receipt = replace(
                 entry.received,
                 sequence=receipt.sequence,
@@ -350,7 +357,9 @@ def _message_for_closed_incident(
     quiet = recovered and not notifies and reported_open
     due_at = now
     if recovered and received and reported_open and received.acknowledged_at is None:
-        # Flapping is damped here. Delaying the relapse instead would leave a false all-clear.
+        # If the incident was reopened recently, delay the message about its recovery, to limit
+        # flapping. Delaying the next alert instead would leave a false all-clear as the last
+        # message.
         due_at = min(closed_at + state.reopen_within, entry.reopened_at + state.reopen_quiet)
     return NotificationType.CHANGED if quiet else NotificationType.CLOSED, due_at
 

@@ -42,7 +42,9 @@ MAX_NEWEST = 20
 _RULE_ACTOR = "rule "
 
 _CLOSINGS = {
-    SignalKind.DOWN: Closing.RECOVERED,  # A success within the limits of its own rule.
+    # A slow or late success arrives as a `DOWN` signal. It is resolved only if it is within the
+    # limits of the job's own rule, and is then a recovery.
+    SignalKind.DOWN: Closing.RECOVERED,
     SignalKind.UP: Closing.RECOVERED,
     SignalKind.SET_ASIDE: Closing.PAUSED,
     SignalKind.DELETED: Closing.DELETED,
@@ -132,7 +134,8 @@ class _IncidentGrouper:
     def mark_down(self, signal: Signal) -> None:
         info = self._stored.subjects.get(signal.id)
         if info is None or signal.trouble is None:
-            return  # It has been deleted.
+            # The job or monitor was deleted after the signal was raised.
+            return
         subject = info.build_subject(signal, signal.trouble)
         policy = self._stored.policies.get(info.namespace, AlertPolicy())
         rule = policy.rule_for(subject)
@@ -244,7 +247,9 @@ class _IncidentGrouper:
         after = state
         if alert.meets_rule and (state.silenced or not alert.silenced):
             after = _merge_alert(state, alert)
-        if (after, subject) != (state, stored):  # The sweep repeats what is still overdue.
+        # The periodic sweep raises the same signal for as long as a job is overdue, so save only a
+        # real change.
+        if (after, subject) != (state, stored):
             self._save_incident(after, subject, visible=not alert.silenced)
 
     def _join_cause(self, signal: Signal, info: SubjectInfo, alert: Alert) -> bool:
@@ -258,7 +263,9 @@ class _IncidentGrouper:
             others = self._by_cause[info.namespace, upstream_key(parent_id)]
             candidates += (self._incidents[incident_id] for incident_id in others)
         for state in filter(None, candidates):
-            # Whoever has acknowledged the cause has done so for its effects, but not for others.
+            # An acknowledged incident normally takes no new subjects. Whoever acknowledged a
+            # parent's failure has also acknowledged the runs that it holds up, provided that these
+            # notify no further channel.
             is_known = state in of_parents and set(alert.channels).issubset(state.route or ())
             offered = replace(state, acknowledged_at=None) if is_known else state
             if state.subjects < MAX_SUBJECTS and _can_join_incident(offered, alert):
@@ -279,7 +286,9 @@ class _IncidentGrouper:
             and (parent := self._find_open_incident(info.parent)) is not None
         ):
             candidates.append(parent)
-            cause = info.parent_grouping_key  # Groups the siblings if they cannot join the parent.
+            # If the monitor cannot join its parent's incident, this key puts it into one incident
+            # with the parent's other monitors.
+            cause = info.parent_grouping_key
         if cause is not None:
             same_cause = (
                 self._incidents[incident_id]
@@ -372,7 +381,7 @@ def _outranks(before: Subject, new: Subject) -> bool:
     old_rank, new_rank = (
         SEVERITY_RANK[DEFAULT_SEVERITY[version.trouble]] for version in (before, new)
     )
-    # An error is more useful than the miss that follows it.
+    # Keep showing a failure and its error, which says more than the missed run that follows it.
     return before.trouble is Trouble.FAILED or (new.kind is SubjectKind.JOB and old_rank > new_rank)
 
 

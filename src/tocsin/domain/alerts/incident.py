@@ -127,7 +127,7 @@ class Subject:
     last_success_at: Millis | None = None
     """Set in a message about a missed run."""
     timezone: str | None = None
-    """That of its schedule, unless that is UTC, which is also what a schedule without one has."""
+    """The time zone of its schedule; ``None`` for UTC, which is also a schedule's default."""
 
     @property
     def paused_by_rule(self) -> bool:
@@ -200,7 +200,9 @@ def causes_first(subjects: Iterable[Subject]) -> list[Subject]:
         ids = {subject.id for subject in remaining}
         causes = [subject for subject in remaining if ids.isdisjoint(subject.caused_by)]
         if not causes:
-            break  # Entries from before and after an edit of the parents can form a cycle.
+            # Subjects that were added before and after an edit of their parents can name each other
+            # as causes. Leave those in their given order.
+            break
         ordered += causes
         remaining = [subject for subject in remaining if not ids.isdisjoint(subject.caused_by)]
     return sorted(ordered + remaining, key=lambda subject: subject.recovered_at is not None)

@@ -53,9 +53,9 @@ class Allowance:
     spec: JobSpec | None
     """``None`` if the job's definition is unreadable."""
     max_wait: Millis = 0
-    """That of the job's pool."""
+    """The ``max_wait`` of the job's pool."""
     longest_run: Millis | None = None
-    """That of the job's alert rule."""
+    """The ``longest_run`` of the job's alert rule."""
     queue_moved_at: Millis = 0
     """When the last triggered run ahead of the unfinished ones ended. Deadlines count from then."""
 
@@ -76,7 +76,8 @@ class Allowance:
         )
         attempts = retry.max_attempts * (self.spec.target.expected_duration or 0)
         total = attempts + round(delays * (1 + policy.jitter))
-        # A timeout cannot interrupt every target.
+        # Some targets, such as Python functions, go on after their timeout. A running one therefore
+        # gets the rule's `longest_run` if that is longer.
         return max(total, self.longest_run or 0) if running else total
 
     def run_deadline(self, run: Execution) -> Millis:
@@ -90,7 +91,8 @@ class Allowance:
         """Return by when another run must have made up for a job's lost periods."""
         allowed, spec = self.max_wait + self.run_time(running=running), self.spec
         if spec is not None and spec.overlap is Overlap.REPLACE:
-            # The replacement lasts until the next fire time at most.
+            # With overlap `replace`, the run that took over is itself replaced at the next fire
+            # time, so waiting longer would not help.
             following = next_fire_time(spec.schedule, lost.ended_at)
             if following is not None:
                 allowed = min(allowed, following + spec.schedule.jitter - lost.ended_at)

@@ -55,7 +55,8 @@ def describe_signal(
     """Add the host, cause, output, hint and grouping key of the attempt that a signal is about."""
     error = signal.error
     if signal.attempt is not None and described.cause is not None:
-        # What follows the attempt's error says why the run is still overdue.
+        # The signal's text begins with the attempt's error, and may go on to say why the run is
+        # still overdue. Replace only the first part with the target's own description.
         error = described.cause + (error or "").removeprefix(one_line_cause(attempt.error) or "")
     return replace(
         signal,
@@ -73,7 +74,8 @@ def _explain_timeouts(run: Execution) -> str | None:
     calls = [
         attempt
         for attempt in run.attempts
-        # After a 202, and without a request, a timeout is about a worker's reports.
+        # Count only HTTP calls that got no timely response. After status 202, or without a request,
+        # a timeout means that a worker has not reported.
         if attempt.timings and attempt.sent and attempt.http_status != 202
         if attempt.http_status or attempt.error_kind is ErrorKind.TIMEOUT
     ]
@@ -170,7 +172,8 @@ def overrun_signal(
     limit = run_time_limit(expected, Run(id="", started_at=began, seen_at=began))
     timeout = spec.target.expected_duration
     if longest is None and timeout is not None:
-        # Only a target that its timeout cannot interrupt gets this far.
+        # A call normally ends at its timeout. One that is still running a minute later cannot be
+        # interrupted, and counts as overrun.
         timed_out = began + timeout + MINUTE
         may_outlast = (
             spec.applied_overlap in {Overlap.SKIP, Overlap.QUEUE} and spec.target.time_limit
@@ -200,7 +203,9 @@ def recovery_signal(execution: Execution) -> Signal:
 
 def is_miss(execution: Execution) -> bool:
     """Whether an execution was given up because it could not start in time."""
-    if execution.reason is Reason.QUEUE_FULL:  # The next scheduled run makes up for a skipped one.
+    # If the queue was full for a scheduled run, the next one makes up for it. Nothing makes up for
+    # a refused trigger, so only that is a miss.
+    if execution.reason is Reason.QUEUE_FULL:
         return execution.trigger is TriggerKind.MANUAL
     return execution.reason in {Reason.MISFIRE, Reason.EXPIRED, Reason.UPSTREAM}
 

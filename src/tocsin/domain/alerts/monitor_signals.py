@@ -33,7 +33,8 @@ def rebuild_down_signal(
         return None
     if not had_incident:
         return build_signal(monitor, SignalKind.DOWN, now, state)
-    # A user closed the incident, which holds until the next miss. A live run has its own deadline.
+    # A user closed the incident while the monitor was down, so alert again only at its next missed
+    # run. A run in progress has its own deadline, and needs no signal from here.
     due = next_due_time(spec, left_at)
     if due is None or state.health is Health.UNKNOWN or any(not run.expired for run in state.runs):
         return None
@@ -51,6 +52,7 @@ def _count_missed_runs(spec: MonitorSpec, state: MonitorState, due: Millis) -> i
     uncounted = first_due_not_yet_missed(spec, state)
     if spec.schedule is None or uncounted is None or uncounted >= due:
         return state.misses
-    # An interval that counts from a manual close is not aligned with the earlier due times.
+    # `due` counts from the time at which a user closed the incident, so it is not aligned with the
+    # earlier due times of an interval. Count those that lie a whole interval before it.
     until = due - (spec.schedule.interval or 1)
     return state.misses + count_due_times(spec.schedule, uncounted, until)[0]

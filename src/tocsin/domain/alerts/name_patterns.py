@@ -73,7 +73,8 @@ class _IndexedName:
     def _find_class(self, members: str, *, is_negated: bool) -> int:
         ranges = [(low, high) for low, high in _MEMBER.findall(members) if low <= (high or low)]
         if ranges and ranges[0][0] == "!" and not is_negated:
-            # `fnmatch` drops empty ranges before it looks for the negation.
+            # `fnmatch` removes empty ranges such as `z-a` before it looks for a leading `!`. A `!`
+            # that follows them therefore negates the class too.
             is_negated, high = True, ranges[0][1]
             ranges[:1] = [("-", ""), (high, "")] if high else []
         found = 0

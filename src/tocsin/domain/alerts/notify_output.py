@@ -31,7 +31,8 @@ def build_run_output(execution: Execution, target: Target, output: str) -> RunOu
         head, tail = cut_masked(text, HEAD, end=False), cut_masked(text, TAIL, end=True)
         text = f"{head}\n[{omitted:,} characters omitted]\n{tail}"
     else:
-        text = cut_masked(text, 2 * (HEAD + TAIL), end=True)  # Masks can lengthen it.
+        # Masking can make the text longer than the original, so allow twice the length here.
+        text = cut_masked(text, 2 * (HEAD + TAIL), end=True)
     return RunOutput(
         job_id=execution.job_id,
         job_name=execution.job_name,

@@ -1,4 +1,7 @@
-"""What is overdue about a job. The same answer opens an incident and prevents a recovery."""
+"""Deciding what is overdue about a job.
+
+The same decision opens an incident and prevents a recovery, so the two cannot disagree.
+"""
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
@@ -66,7 +69,7 @@ class JobActivity:
     recent: Sequence[Execution]
     """The newest executions, newest first."""
     marked: Sequence[Execution] = ()
-    """What stands for the latest period that was marked as done."""
+    """A made-up successful run for the latest period that was marked as done, if there is one."""
     scheduled: Sequence[Execution] = ()
     """The executions of the latest fire times, newest first, if the rule limits skips."""
     attempts: Mapping[str, DeferredAttempt] = field(default_factory=dict)
@@ -74,7 +77,7 @@ class JobActivity:
     pool_waits: Mapping[str, Millis] = field(default_factory=dict)
     """Since when runs wait for the job's pool, by execution id."""
     pool_explanation: str = ""
-    """Why they wait."""
+    """Why those runs wait for the pool, as a sentence for the alert."""
     awaiting_parents: Sequence[Execution] = ()
     """The oldest runs that wait for their parents. They are not among ``unfinished``."""
 
@@ -107,7 +110,9 @@ def check_job(activity: JobActivity, now: Millis) -> Verdict:
     times = [problem.at for problem in problems if problem.at > now]
     unclaimed = activity.unclaimed_due
     if activity.unfinished or (unclaimed is not None and unclaimed <= now):
-        times.append(now + START_WITHIN)  # No run that is added later has an earlier deadline.
+        # New runs schedule no check of their own. None of them can be overdue sooner than this, so
+        # checking again then misses nothing.
+        times.append(now + START_WITHIN)
     elif activity.lost is None:
         times = []
     return Verdict(signal=signal, lost=activity.lost, check_at=min(times, default=None))
@@ -235,7 +240,9 @@ def _early_problems(activity: JobActivity, run: Execution, now: Millis) -> Itera
     if delay is not None:
         if delay > late:
             yield late_start_signal(run, delay)
-    elif run.owner is None:  # Only its node knows whether a claimed run has started.
+    elif run.owner is None:
+        # A claimed run may have started without a record yet, so its own node reports if it is
+        # late.
         yield _run_problem(activity, run, Trouble.LATE, run.due + late)
 
 

@@ -62,7 +62,9 @@ class Rule:
     def covers(self, problem: Subject | Signal) -> bool:
         """Whether the rule covers this type of problem, and enough runs have failed to alert."""
         if problem.kind is SubjectKind.COMPONENT:
-            return True  # A list of what can happen to runs must not mute components.
+            # A rule's `on` lists the problems of runs. It must not mute a component, whose problems
+            # are of other types.
+            return True
         if self.troubles and problem.trouble not in self.troubles:
             return False
         return problem.trouble is not Trouble.FAILED or problem.count >= self.failures

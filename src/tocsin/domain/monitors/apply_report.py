@@ -122,7 +122,9 @@ def _apply_start(monitor: Monitor, state: MonitorState, report: Report) -> Monit
     seen = replace(run, seen_at=report.at, awaits_retry=False, blocked_at=None, obstacle="")
     if run.blocked_at is not None:
         state = replace(state, obstacle=None)
-    if run.awaits_retry or run.blocked_at or (run.id and monitor.has_adapter):  # Another attempt.
+    # This start is a further attempt of the same run, after a retry delay, a block, or a redelivery
+    # by its scheduler. The run keeps its first start and its deadline.
+    if run.awaits_retry or run.blocked_at or (run.id and monitor.has_adapter):
         return _mark_alive(monitor, state, replace_run(state, run, seen), at)
     if not (run.id or report.continues or monitor.spec.stale_after):
         restarted = replace(seen, restarted_at=at, client_time=report.client_time)
@@ -145,7 +147,9 @@ def _apply_heartbeat(monitor: Monitor, state: MonitorState, report: Report) -> M
     run = find_run(state, report.run)
     after = replace(state, beat_at=at)
     if run is None:
-        if report.run:  # Its start was lost.
+        # A heartbeat with an unknown run id means that the run's start report was lost, so it
+        # counts as the start.
+        if report.run:
             return _record_run_start(monitor, state, add_run(after, report), report)
         return _mark_alive(monitor, state, after, at)
     overrun = run.expired and run_time_limit(spec, run) <= at
@@ -193,7 +197,9 @@ def _apply_result(monitor: Monitor, state: MonitorState, received: Report) -> Mo
         update = update_state_only(monitor, state, after)
     else:
         began = at - (duration or 0) if run is None else run.last_start
-        if previous := state.ends.get(report.run):  # A retry with the same id.
+        # A run with this id has ended before, so this is a retry. It cannot have begun before that
+        # end.
+        if previous := state.ends.get(report.run):
             began = max(began, min(previous.at, at))
         after = replace(_record_last_seen(after, received), no_result=None)
         if report.manual:
@@ -215,7 +221,9 @@ def _apply_end_without_result(
 ) -> MonitorUpdate:
     """Satisfy the due time. That ends an alert about a missing run, but none about a failure."""
     at, is_skipped = report.happened_at, report.status is ReportStatus.SKIPPED
-    if not (report.run or is_skipped):  # The reporter could not see whether runs have started.
+    # Without a run id, `ended` means that the reporter could not see whether a run has started at
+    # all. It can only excuse a due time that has passed and has not alerted yet.
+    if not (report.run or is_skipped):
         if state.alerting or state.due_at is None or state.due_at > at:
             return MonitorUpdate(state=state, report=replace(report, ignored=True))
         after, text = expect_from(monitor.spec, state, at), "may have run"
@@ -246,7 +254,8 @@ def _apply_success(
         overdue = after.due_at is not None and report_deadline(spec, after.due_at) < report.at
         if overdue or began < (state.failed_at or 0):
             return update_state_only(monitor, state, after)
-        # The alert has covered the runs that died meanwhile. Each would otherwise raise it again.
+        # Runs that went silent before this success began have probably died, and the alert that now
+        # ends was about them too. Mark them as expired, or each would raise it again.
         runs = (replace(run, expired=True) if run.seen_at < began else run for run in after.runs)
         after = replace(after, runs=tuple(runs))
     return _mark_recovered(monitor, state, after, at)
@@ -274,9 +283,12 @@ def _record_run(
     is_first = state.began_at is None and state.succeeded_at is None and state.failed_at is None
     is_backlog = report.at <= state.backlog_until
     if is_first and began < monitor.created_at and not (state.counted_from or state.misses):
-        # The creation only stood in for the last run, which is now known.
+        # A new monitor counts its first due time from its creation. This run is from before that,
+        # so count from the run instead, even if that gives an earlier due time.
         is_backlog = True
-        if monitor.version > 1:  # The schedule may be newer than the run.
+        # The monitor has been edited, so its schedule may not have applied at the time of the run.
+        # Expect no run from before the edit.
+        if monitor.version > 1:
             due = due_not_before(monitor.spec, due, min(monitor.updated_at, state.due_at or 0))
     else:
         due = None if due is None or state.due_at is None else max(due, state.due_at)

@@ -46,7 +46,7 @@ def check_deadlines(
     """
     outages = [outage for outage in outages if outage.exceeds_threshold(monitor.spec)]
     update = MonitorUpdate(state=state)
-    # Each step removes a deadline or moves it forward.
+    # Each pass removes a deadline or moves it forward, so the loop ends.
     while update.state.check_at is not None and update.state.check_at <= now:
         update = update.followed_by(_apply_next_deadline(monitor, update.state, now, outages))
     return update
@@ -81,7 +81,9 @@ def _apply_next_deadline(
     down = state.health is Health.DOWN
     due = first_due_not_yet_missed(monitor.spec, state) if down else state.due_at
     if due is None or report_deadline(monitor.spec, due) > now:
-        return update_state_only(monitor, state, state)  # Another version computed `check_at`.
+        # No deadline has passed, so another version of Tocsin computed `check_at` by other rules.
+        # Saving the state computes it again.
+        return update_state_only(monitor, state, state)
     return (_count_misses if down else _record_miss)(monitor, state, due, now, outages)
 
 
@@ -120,7 +122,8 @@ def _count_misses(
     An alert rule may match missed runs even though it ignored the original problem.
     """
     spec = monitor.spec
-    assert spec.schedule is not None  # noqa: S101  # it is due
+    # A monitor that has a due time has a schedule.
+    assert spec.schedule is not None  # noqa: S101
     count, until = count_due_times(spec.schedule, due, now - (report_deadline(spec, due) - due))
     after = replace(state, missed_at=until)
     if _is_running(state) or _find_outage(outages, earliest_report_time(spec, due), now):
@@ -148,7 +151,8 @@ def _expire_run(
     if run.last_start > run.started_at and (
         outage := _find_outage(outages, run.started_at, run.last_start)
     ):
-        # The end of the first of these starts may have been lost.
+        # The program started twice without a run id, and Tocsin was down in between. The first
+        # run's end may have been lost then, so count the time limit from the second start.
         after = replace_run(state, run, replace(run, started_at=run.last_start))
         return _handle_run_in_outage(monitor, after, run, outage, now)
     deadline, limit = run_deadline(monitor.spec, run), run_time_limit(monitor.spec, run)
@@ -169,7 +173,8 @@ def _expire_run(
         error += f"; {state.obstacle}" if state.obstacle else ""
     if not state.failures:
         after = replace_run(after, expired, replace(expired, is_counted=True))
-    # The run's own success ends the alert, as does that of any later run.
+    # Only the success of a run that began at or after `failed_at` ends the alert. Using this run's
+    # start lets its own late success do that.
     after = replace(after, failed_at=max(run.started_at, state.failed_at or 0))
     failed = replace(after, error=error, output=None, failures=max(1, state.failures))
     update = mark_down(monitor, state, failed, trouble, at=deadline, since=deadline, detail=error)
@@ -182,7 +187,8 @@ def _handle_run_in_outage(
     if state.excused_at <= max(state.succeeded_at or 0, state.failed_at or 0):
         state = replace(state, excused_at=outage.end)
     elif run.started_at > state.excused_at and not state.alerting:
-        # Regular outages must not hide a program that starts and dies every time.
+        # An earlier outage has already excused a missing result, and none has arrived since. Alert
+        # now, or regular outages would hide a program that starts and dies every time.
         return _mark_unknown(monitor, replace(state, wait_until=now), outage, now)
     later_run = (state.began_at or 0) > run.last_start or _is_running(state)
     if later_run or state.health is Health.DOWN:

@@ -47,7 +47,8 @@ def due_after_report(spec: MonitorSpec, reported_at: Millis) -> Millis | None:
     if due is None or schedule is None or schedule.interval:
         return due
     if spec.early is None and reported_at < due - MAX_EARLY:
-        return due  # Too early for any interval, which need not be computed then.
+        # No schedule accepts a report this early, so skip the slow computation of the exact bound.
+        return due
     return schedule.next_after(due) if reported_at >= earliest_report_time(spec, due) else due
 
 
@@ -159,7 +160,8 @@ def run_time_limit(spec: MonitorSpec, run: Run) -> Millis:
     limit = since + LONGEST_RUN
     if (following := due_after_report(spec, since)) is not None:
         limit = min(limit, report_deadline(spec, following))
-    # The margin lets the scheduler end the run, and report that cause.
+    # The source's scheduler ends a run after `max_duration`. Wait a little longer, so that its
+    # report of that cause arrives before this limit raises a vaguer alert.
     return max(limit, since + spec.max_duration + MIN_GRACE) if spec.max_duration else limit
 
 

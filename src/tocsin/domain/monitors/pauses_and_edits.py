@@ -70,7 +70,9 @@ def cancel_runs(
         return None
     due = state.due_at
     if due is not None and due <= now and not all(run.expired for run in cancelled):
-        state = expect_from(monitor.spec, state, now)  # The run outlasted that due time.
+        # The cancelled run was still going when the next one was due, so that due time is not a
+        # miss.
+        state = expect_from(monitor.spec, state, now)
     after = replace(state, runs=tuple(run for run in state.runs if run not in cancelled))
     after = record_run_ends(
         after, {run.id: RunEnd(status=None, at=now) for run in cancelled if run.id}
@@ -86,7 +88,8 @@ def apply_edit(
     spec, state = monitor.spec, update.state
     if state.alerting or state.health is Health.PAUSED:
         return update
-    # A lowered threshold may already be reached, and the next run may be far away.
+    # The edit may lower `failures` or `misses` to a count that the monitor has already reached.
+    # Alert now, because the next run may be far away.
     if spec.failures <= state.failures < before.failures:
         trouble, detail = Trouble.FAILED, state.error
     elif spec.misses <= state.misses < before.misses:
@@ -105,7 +108,8 @@ def _apply_schedule(
     if spec.schedule == before.schedule or state.health is Health.PAUSED:
         same = replace(state, check_at=next_check(spec, state))
         return MonitorUpdate(state=same)
-    if before.schedule is None and state.began_at is None:  # The wait for a first run begins now.
+    # The monitor gets its first schedule and has never run, so its first due time counts from now.
+    if before.schedule is None and state.began_at is None:
         state = replace(state, counted_from=now, overdue=None)
     # The new schedule applies from now on, or from when a run became overdue.
     overdue = find_overdue(before, state, now)
@@ -115,12 +119,14 @@ def _apply_schedule(
     after = replace(state, due_at=due, overdue=overdue, offsets=())
     if overdue is None:
         return update_state_only(monitor, state, after)
-    # The next check of the deadlines counts the misses again.
+    # Forget the misses under the old schedule. The next check of the deadlines counts them under
+    # the new one.
     after = replace(after, misses=overdue.earlier_misses, missed_at=None)
     counted = _recount_misses(spec, after, now)
     if _alerts_for_miss(state) and not _has_missed_enough(spec, counted):
         return _dismiss_alert(monitor, state, after, now, "its schedule was changed")
-    # An open alert must not announce them again.
+    # If an open alert has already announced these misses, store the new count at once. Otherwise
+    # the next check would announce them again.
     announced = state.health is Health.DOWN and state.misses > overdue.earlier_misses
     return update_state_only(monitor, state, counted if announced else after)
 
@@ -128,7 +134,8 @@ def _apply_schedule(
 def _due_after_last_run(monitor: Monitor, state: MonitorState) -> Millis | None:
     """Return the first due time after the last run, or after the wait for a run began."""
     spec, since = monitor.spec, state.counted_from
-    if since is None:  # Versions before 0.4 did not store it.
+    # Versions before 0.4 did not store `counted_from`, so infer it from the monitor's health.
+    if since is None:
         is_waiting = state.health is Health.UNKNOWN and state.overdue is None
         since = state.since if is_waiting else monitor.created_at
     ended = max(state.began_at or 0, state.succeeded_at or 0, state.failed_at or 0)
@@ -214,7 +221,8 @@ def apply_clock_reset(monitor: Monitor, state: MonitorState, now: Millis) -> Mon
     update = update_state_only(monitor, after, after)
     if state.since <= now:
         return update
-    # Future transitions are dropped from the history.
+    # The store deletes the transitions that lie in the future, including the one to the present
+    # health. Record that one again, at the corrected time.
     again = Transition(
         at=after.since,
         before=state.health,

@@ -71,9 +71,12 @@ def is_superseded(state: MonitorState, result: Report, *, was_live: bool) -> boo
     other_at = state.succeeded_at if failure else state.failed_at
     if other_at is None:
         return False
-    other_at = min(other_at, result.at)  # The server's clock may have been set back.
+    # If the server's clock was set back, the other result seems to lie in the future. Count it as
+    # having happened now.
+    other_at = min(other_at, result.at)
     if result.delay is not None:
-        # A success does not make up for a failure during its own run.
+        # A delayed failure is outdated only if it happened before the successful run began. One
+        # from during that run still counts.
         cutoff = other_at - (state.duration or 0) if failure else other_at
         return is_delayed(result) and result.happened_at < cutoff
     if was_live or result.client_time is None or result.host != state.host:

@@ -36,7 +36,8 @@ def end_part(state: MonitorState, report: Report) -> tuple[MonitorState, bool]:
     Parts run on different machines, so their reports arrive in any order, and may be repeated.
     """
     run, early = find_run(state, report.run), dict(state.early_parts)
-    if run is None and report.run in state.ended:  # Another part has failed.
+    # The run has already ended, because another of its parts failed.
+    if run is None and report.run in state.ended:
         return state, False
     if report.part:
         early[report.part] = report.new_parts

@@ -44,12 +44,15 @@ def find_continued_run(spec: MonitorSpec, state: MonitorState, start: Report) ->
 
 def _run_may_have_died(spec: MonitorSpec, state: MonitorState, run: Run, at: Millis) -> bool:
     """Whether an unfinished run may have died, so that a start with its id could be a new run."""
-    if run.id and run.id not in state.ended:  # The client does not reuse its ids.
+    # No run with this id has ended before, so the client seems to use a new id for each run, and
+    # this start belongs to the same one.
+    if run.id and run.id not in state.ended:
         return False
     if spec.longest_run is None:
         return True
-    # Runs may overlap. Their heartbeats could not be told apart, and within the grace the next
-    # run makes up even for one that never started.
+    # With `longest_run`, runs may overlap, so a second start need not mean that the first run died.
+    # Treat it as a new run only if no heartbeats are expected, since those of two runs could not be
+    # told apart, and only after the first run's grace period.
     return stale_at(spec, run) is None and at > report_deadline(spec, run.started_at)
 
 
@@ -101,14 +104,17 @@ def _match_runs_to_report(spec: MonitorSpec, state: MonitorState, report: Report
     runs = [run for run in state.runs if run.id == report.run]
     if report.run and len(runs) == 1:
         return runs
-    if not runs:  # The client may send the id with only one of start and end.
+    # The client may send a run id with only its start or only its end, so match the open runs for
+    # which one of the two lacks it.
+    if not runs:
         runs = [run for run in state.runs if not run.expired and not (run.id and report.run)]
     if is_delayed(report):
         runs = [run for run in runs if run.started_at <= report.happened_at]
     may_overlap = spec.longest_run is not None and len(runs) > 1
     if may_overlap and not _has_usual_duration(spec, state, runs[-1], report):
         return runs
-    # The result is that of the newest run. An earlier one keeps its deadline.
+    # The result belongs to the newest run, and also ends those that have expired. An earlier run
+    # that is still open keeps its deadline.
     return [run for run in runs if run.expired or run is runs[-1]]
 
 

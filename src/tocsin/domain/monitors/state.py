@@ -37,7 +37,7 @@ class ReportStatus(StrEnum):
 
 RESULTS = frozenset({ReportStatus.SUCCEEDED, ReportStatus.FAILED})
 NO_RESULTS = frozenset({ReportStatus.ENDED, ReportStatus.SKIPPED})
-"""Together, the statuses that end a run."""
+"""The statuses that end a run without saying whether it succeeded."""
 
 
 class Report(Value, frozen=True, kw_only=True):
@@ -88,7 +88,7 @@ class Report(Value, frozen=True, kw_only=True):
     queued: bool = False
     """Whether a message queue delivered it, so its delay is exact and duplicates share an id."""
     namespace: str | None = None
-    """That of the sender's key; ``None`` for a URL with the monitor's ping id. It is not stored."""
+    """The namespace of the sender's key; ``None`` for a ping URL. It is not stored."""
 
     @property
     def happened_at(self) -> Millis:
@@ -157,7 +157,7 @@ class Overdue(Value, frozen=True, kw_only=True, omit_defaults=True):
     earlier_misses: int = 0
     """The monitor's count of missed runs before that time."""
     schedules: tuple[ReplacedSchedule, ...] = ()
-    """Those replaced since then, oldest first. They judge a run whose report is delayed."""
+    """The schedules replaced since then, oldest first, by which a delayed report is judged."""
 
 
 class MonitorState(Value, frozen=True, kw_only=True, omit_defaults=True, rename=_STORED_KEYS):

@@ -1,6 +1,24 @@
 """Periods: the pieces of a job's work, and whether each has been done.
 
-``identity`` says which period a run belongs to, and ``state`` derives a period's state from its
-runs. Retries, backfills, repairs and dependencies decide by that state alone. They get it from a
-``PeriodReader``, which the store provides within a transaction.
+A *period* is a job's work for one scheduled time or one trigger, together with all retries and
+repairs of it. A ``PeriodKey`` identifies it (``identity``). A *mark* is a person's record that a
+period is done or skipped. A period is *uncertain* if a call that must not be repeated may have done
+its work. A job with ``{{ since }}`` processes a *window* of time in each run, which can include
+earlier periods. The *list of undone work* has the periods of *tracked* jobs that still need a run
+or a decision (``tracking``).
+
+For example, a daily billing run fails on Monday and succeeds on Tuesday. The job is healthy again,
+but ``derive_period`` (``state``) finds only a failed run for Monday, so that period stays open and
+on the list. A repair creates a new run for Monday's time, and its success makes the period done.
+Had Monday's call timed out under ``at_most_once``, the period would be uncertain, and the repair
+would leave it out unless the user selected it.
+
+What must stay true:
+
+- A period's state is not stored. It is computed from what was recorded: executions, marks, past
+  schedules and pauses. An ordinary fire therefore writes nothing for it, and no edit changes it.
+- Retries, backfills, repairs and dependencies decide by that state alone. They get it from a
+  ``PeriodReader``, which the store provides within a transaction.
+- Retries, backfills and repairs share one rule for what may run again (``reruns``). They apply it
+  when they plan, and again under the job's lock.
 """

@@ -61,7 +61,9 @@ class AlertTimers:
         if self._sweep_requested:
             self._sweep_requested, self._swept_at, self._fully_swept_at = False, 0, 0
         if abs(now - self._swept_at) >= SWEEP_INTERVAL:
-            self._swept_at = now  # First, so that a failing sweep cannot block the reviews.
+            # Record the time before the sweep. If the sweep fails, the next step then skips it, and
+            # still reviews the open incidents below.
+            self._swept_at = now
             full = abs(now - self._fully_swept_at) >= FULL_SWEEP_INTERVAL
             await self._store.reconcile_alerts(now, full=full)
             if full:

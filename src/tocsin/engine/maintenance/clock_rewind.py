@@ -90,7 +90,9 @@ class ClockRewind:
             self._claimer.dispatcher.claims_being_recorded()
         ):
             self._unstored.clear()
-            self._unsaved_mark = max(self._unsaved_mark, self._reached)  # Replan again.
+            # The results from before the jump are now stored, and their retries may be dated far
+            # ahead. Raise the watermark, so that the jobs are replanned once more.
+            self._unsaved_mark = max(self._unsaved_mark, self._reached)
         elif (
             self._mark is not None
             and not self._has_unfinished_work
@@ -100,7 +102,8 @@ class ClockRewind:
         if self._has_stranded:
             await self._release_far_future_claims(now)
         if self._mark is None:
-            # A crashed node's watermark is out of date.
+            # The watermark is written only every few seconds, so after a crash it can be behind the
+            # time that a node had reached. The nodes' last heartbeats are more recent.
             beats = [node.heartbeat_at for node in await self._store.nodes()]
             ahead = max(beats, default=now)
             self._unsaved_mark = max(
@@ -125,7 +128,8 @@ class ClockRewind:
         )
         if stranded:
             await self._claimer.release(stranded)
-        # Unconfirmed claims may be stranded too.
+        # A claim request that seemed to fail may have claimed runs far ahead too. Keep checking
+        # until its outcome is known.
         self._has_stranded = dispatcher.capacity.unconfirmed > 0
 
     async def _replan_if_clock_set_back(self, now: Millis) -> int:
@@ -134,12 +138,14 @@ class ClockRewind:
         Returns the number of jobs whose next fire time changed.
         """
         stored = await self._store.get_metadata(WATERMARK_KEY)
-        # No watermark: check the timers left by an older version.
+        # An older version stored no watermark. Assume one just ahead of now, so that its timers are
+        # checked once.
         mark = now + MIN_BACKWARD_JUMP if stored is None else int(stored)
         if now - mark >= DAY:
             self._doubted_until = self._clock.monotonic() + DISTRUST_PERIOD
         if self._unsaved_mark or stored is None:
-            # Always change the value, so that a replan in progress restarts.
+            # Store a higher value even if the old one would do. A node that is replanning then
+            # fails to reset the watermark, and starts over.
             raised = max(mark + 1, self._unsaved_mark)
             if not await self._store.set_metadata(WATERMARK_KEY, str(raised), if_value=stored):
                 return 0
@@ -153,7 +159,8 @@ class ClockRewind:
         self._mark = mark
         if not self._replan_pending:
             self._replan_pending = True
-            # Do not report the initial watermark, which starts slightly ahead.
+            # Warn only of a real jump. The watermark that is assumed for an older version lies just
+            # ahead of now.
             if mark - now >= 2 * MIN_BACKWARD_JUMP and not self.last_backward_jump:
                 self._report_clock_jump(mark - now)
         return await self._replan_jobs(mark)

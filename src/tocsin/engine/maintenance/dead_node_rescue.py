@@ -73,11 +73,14 @@ class OrphanRescuer:
         if not (self._lease.held and self._clock.ready):
             return 0
         if self._jumps.measure_jump(now) >= MIN_FORWARD_JUMP:
-            # The others renew by the new time within a heartbeat.
+            # After the clock has jumped ahead, all leases seem expired. Give the other nodes time
+            # to renew theirs.
             self._lease.postpone_revocations()
         seen = self._pending_work()
         if seen and not seen.orphans and (seen.lease_end_at or 0) > now + 1_000 * self._interval:
-            self._next_lapse = None  # No lease ends before the next step.
+            # The last poll found no run without an owner, and no lease that ends before the next
+            # step, so skip the queries.
+            self._next_lapse = None
             return 0
         if self._lease.is_stable:
             for node in await self._store.revoke_expired_leases(
@@ -89,10 +92,12 @@ class OrphanRescuer:
         def decide(execution: Execution, job: Job | None) -> Execution:
             owner = execution.owner or ""
             name = self._names.get(owner, f"with incarnation {owner[:8]}")
-            # Not ``now``: this node may have stalled since, while the owner started calls.
+            # Read the clock again. This node may have stalled since `now`, and the owner may have
+            # started calls meanwhile, which must count as possibly sent.
             at = self._clock.now()
             after = rescue_execution(execution, job, node=name, now=at)
-            # Only a clock that was set back since can have claimed beyond the horizon.
+            # Runs are claimed at most `horizon` ahead. One that is due even later was claimed
+            # before the clock was set back, so its time is corrected.
             if (
                 job is not None
                 and (after.available_at or 0) > at + self._horizon + MIN_FORWARD_JUMP

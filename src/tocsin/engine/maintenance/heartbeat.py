@@ -50,7 +50,8 @@ class Heartbeat:
         lease.
         """
         if not self._lease.held:
-            # After a start or a stall, the clock may be wrong.
+            # After a start or a stall, this node's estimate of the database's clock may be wrong,
+            # so compare the clocks before using the time for a lease.
             now = await self._clock_sync.step(now)
             if not self._lease.incarnation and not self._clock.ready:
                 return
@@ -64,13 +65,16 @@ class Heartbeat:
         try:
             until = await self._store.renew(incarnation, now=now, ttl=self._ttl, load=node.load)
         except StoreUnavailable:
-            # Other leases may expire during this outage.
+            # The other nodes probably cannot renew either. Give them time after the outage, before
+            # revoking their leases.
             self._lease.postpone_revocations()
             raise
         if until is None:
             raise LeaseRevoked(incarnation)
         if incarnation != self._lease.incarnation:
-            return  # Revoked while waiting, and already handled.
+            # The lease was lost during the request, and another loop has already dropped the
+            # claims.
+            return
         was_held = self._lease.held
         self._lease.mark_renewed(requested_at)
         if not was_held:

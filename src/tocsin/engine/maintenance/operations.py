@@ -40,7 +40,9 @@ class OperationResumer:
                 rounds[operation.kind, operation.subject] = next(numbers)
                 try:
                     ended = await self._store.continue_operation(operation, now=self._now())
-                except Exception as error:  # noqa: BLE001  # raised below
+                except Exception as error:  # noqa: BLE001
+                    # Remember the error and raise it at the end, so that the other operations still
+                    # advance.
                     self._delayed_at[operation], failure = self._now(), error
                 else:
                     if ended:

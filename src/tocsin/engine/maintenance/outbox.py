@@ -221,7 +221,9 @@ class Outbox:
             return error
         except TimeoutError:
             return NotificationError(f"no response within {TIMEOUT:g} s")
-        except Exception as error:  # a bug in one channel must not stop the others
+        except Exception as error:
+            # A bug in one kind of channel counts as a failed attempt, and must not stop the other
+            # channels.
             log.exception("channel.broken", channel=message.channel)
             return NotificationError(f"a fault in Tocsin: {error!r}")
 
@@ -232,7 +234,8 @@ class Outbox:
             NotificationType.ACKNOWLEDGED,
             NotificationType.CLOSED,
         }
-        # The keys of version 0.1, so that a retry across an upgrade is recognized.
+        # The idempotency key has the same form as in version 0.1, so that a receiver also
+        # recognizes a retry after an upgrade.
         suffix = "" if quiet else f"-{receipt.notification_type}"
         return Notification(
             notification_type=receipt.notification_type,
@@ -252,7 +255,8 @@ class Outbox:
     def _build_incident_digest(self, message: Message) -> Notification:
         now, parts = self._clock.now(), message.parts
         incidents = sort_rarest_first([_incident_for_recipient(part) for part in parts])
-        # The key changes with the content, or a receiver would drop a retry that says more.
+        # The idempotency key depends on the content. Otherwise a receiver would drop a retry as a
+        # duplicate although it reports further incidents.
         content = sorted(
             (part.view.state.id, part.entry.sequence, part.receipt.revision) for part in parts
         )

@@ -40,7 +40,8 @@ class RollupUpdater:
     async def step(self, now: Millis) -> None:
         """Update the daily counts, backfilling them after an upgrade, and delete old ones."""
         store = self._store
-        # The tags of a deleted one-off job are gone once its execution has expired.
+        # Count results before retention deletes them. A deleted one-off job is purged with its
+        # execution, and its tags would then be unknown.
         results = partial(store.roll_up_results, before=now - min(self._keep, ROLL_UP_AFTER))
         await repeat_until_done(partial(store.roll_up_uptime, now=now, keep=self._monitor_keep))
         if (since := await store.begin_rollups(now=now)) is not None:
@@ -49,7 +50,8 @@ class RollupUpdater:
                 await repeat_until_done(results)
                 await asyncio.sleep(PAUSE)
         await repeat_until_done(results)
-        # A day later, because the last results of a week are rolled up after its end.
+        # Sum up a week only a day after it has ended, because its last results are added to the
+        # daily counts later.
         if (yesterday := now // DAY - 1) != self._summed_before:
             await repeat_until_done(partial(store.roll_up_weeks, before=yesterday))
             self._summed_before = yesterday

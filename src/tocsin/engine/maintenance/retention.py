@@ -81,7 +81,9 @@ class ExecutionRetention:
     async def step(self, now: Millis) -> int:
         """Delete expired executions; return how many the server's retention has examined."""
         largest = MAX_BATCH if self.is_behind else BATCH
-        self.is_behind = False  # After a failure, begin with small batches again.
+        # Reset this before the work, so that the step after a failure begins with small batches
+        # again.
+        self.is_behind = False
         if not self._trusts(now):
             return 0
         before = now - self._default.executions

@@ -38,7 +38,8 @@ class FireForecaster:
         self._load = load
         self._lead = options.connect_ahead
         self._per_lane = options.max_per_lane
-        # More than can start at once, because several origins may share a lane.
+        # Read more fires than can start at once, because a lane in the store can hold several
+        # origins, each of which needs its own connections.
         self._limit = 4 * options.max_in_flight
         self._in_use = False
         self._paused = range(0)
@@ -67,6 +68,7 @@ class FireForecaster:
         used = self._listener(fires)
         self._in_use = bool(used)
         self._ignored |= dict.fromkeys({fire.lane for fire in fires} - used, now)
-        # The store also examines the timers that it leaves out.
+        # The pause follows the cost of the query. The store also reads the timers that it does not
+        # return, whose number is estimated from the node's load.
         examined = max(len(fires), self._load() * self._lead // SECOND)
         self._paused = range(now, now + min(self._lead // 2, SECOND * examined // FIRES_PER_SECOND))

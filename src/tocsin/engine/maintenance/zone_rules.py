@@ -82,7 +82,9 @@ class ZoneRulesSync:
     async def _activate_stored_rules(self, version: str) -> None:
         rules = await self._load_rules(version)
         if rules is None:
-            return  # Another node is about to store them.
+            # The node that announced this version has not stored its rules yet. The next step tries
+            # again.
+            return
         log.info(
             "zones.adopted",
             version=version,
@@ -117,7 +119,8 @@ class ZoneRulesSync:
             _node_rules_version(node) != version for node in nodes
         ):
             return 0
-        # Computations that overlapped the change may have cached old results.
+        # Activate the same rules again to clear the caches. A computation that ran during the
+        # switch may have cached times from the old rules.
         activate_zone_rules(active_rules())
         moves = await self._replan_timers(
             await self._load_rules(before) or system_rules(), now, late=True
@@ -138,7 +141,9 @@ class ZoneRulesSync:
             try:
                 known = late or job.updated_at >= self._since
                 timer = replan.replan_timer(job, fire_at, now=now, late=known)
-            except ValueError as error:  # its zone is not known here
+            except ValueError as error:
+                # This node does not know the job's time zone. Leave its timer as it is, and go on
+                # with the other jobs.
                 log.error("job.not_planned", job_id=job.id, job=job.name, error=str(error))  # noqa: TRY400
                 continue
             if timer is not None:

@@ -87,7 +87,8 @@ def last_error_key(board: Document) -> str:
 def parse_board(data: Mapping[str, Json], url: str | None) -> Board:
     """Build a Slack board from stored data; raises ``ValueError`` if its hours are invalid."""
     days = data["days"]
-    assert isinstance(days, list)  # noqa: S101  # validated when stored
+    # The board's fields were validated when it was stored.
+    assert isinstance(days, list)  # noqa: S101
     return Board(
         title=str(data["title"]),
         window=DailyWindow.parse(

@@ -28,7 +28,9 @@ async def load_unselected_channels(
             default = bool(document.data.get("default"))
             channels.append(RoutableChannel(name=document.name, default=default))
         elif document.kind is DocumentKind.RULE:
-            with suppress(ValueError, KeyError, TypeError):  # Routing skips it too, and logs it.
+            # Leave out a rule that cannot be decoded. The routing of alerts does the same, and logs
+            # it.
+            with suppress(ValueError, KeyError, TypeError):
                 rules.append(rule_from_json(document.name, document.data))
         else:
             named.add(str(document.data.get("channel")))

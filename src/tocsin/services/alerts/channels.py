@@ -216,7 +216,9 @@ class ChannelService(DocumentService[_Store]):
 
     @override
     def audit_fields(self, document: Document) -> dict[str, Any]:
-        return self.definition(document)  # The kind declares which settings are credentials.
+        # The definition is already masked, because the channel's kind declares which settings are
+        # credentials.
+        return self.definition(document)
 
     @override
     def references(self, document: Document) -> Iterable[Reference]:
@@ -322,7 +324,9 @@ class ChannelService(DocumentService[_Store]):
                 code="no_master_key",
             )
         if before is not None and decrypt_credentials(before, self._cipher) == secret:
-            return before.sealed  # Re-encrypting would look like a change.
+            # Keep the stored ciphertext. Encrypting the same secrets again gives other bytes, which
+            # would look like a change.
+            return before.sealed
         return self._cipher.encrypt(
             _serialize_credentials(secret), _encryption_context(self._scope.namespace, name)
         )

@@ -66,7 +66,9 @@ class MonitorChanges(MonitorQueries):
             if reaches_children and (
                 reviewed is None or affects_children(reviewed, before.monitor)
             ):
-                unreviewed.append((before.monitor, monitor))  # The review cannot run in here.
+                # The edit needs a permission check that reads the store, which cannot run inside
+                # this transaction. Change nothing now; the caller checks it and tries again.
+                unreviewed.append((before.monitor, monitor))
                 return None
             diff = masked_diff(
                 audit_fields(before),
@@ -100,7 +102,8 @@ class MonitorChanges(MonitorQueries):
         except (Forbidden, InvalidInput) as error:
             if not synced:
                 raise
-            # A program's report still counts after a conflict.
+            # Raise a conflict instead, because a program's report is still stored after a conflict,
+            # and only its definition is refused.
             raise Conflict(f"the definition of {before.name} was not changed: {error}") from None
 
     @property

@@ -77,7 +77,9 @@ class CheckService:
                 view=await self._update_changed_fields(found, data, version), created=False
             )
         if spec.channels == "" and isinstance(data, dict) and "ping_url" in data:
-            spec = replace(spec, channels=None)  # In a copied response it can mean the default.
+            # The request is a copy of a response, which shows no channels also for a monitor that
+            # uses the default ones. Do not take that for a wish to notify nobody.
+            spec = replace(spec, channels=None)
         spec = replace(
             spec,
             timeout=spec.timeout or DEFAULT_TIMEOUT,

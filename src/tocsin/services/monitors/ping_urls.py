@@ -122,7 +122,8 @@ class PingService:
             # The ping id has changed, so stop accepting the old one.
             self._monitor_ids.pop(ping_id, None)
             if updated is None and remembered is not None:
-                return await self._ingest_by_ping_id(ping, ping_id)  # It may be a new monitor's.
+                # Look the ping id up again, because another monitor may have it now.
+                return await self._ingest_by_ping_id(ping, ping_id)
         elif remembered is None:
             if len(self._monitor_ids) >= MAX_CACHED and ping_id not in self._monitor_ids:
                 self._monitor_ids.clear()

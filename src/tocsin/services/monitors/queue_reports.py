@@ -29,7 +29,9 @@ async def ingest_message(
                 return None
             try:
                 program = await schedulers.record_status(scheduler_id, data, sender=sender)
-            except NotFound:  # An HTTP client would now register, but a producer gets no response.
+            except NotFound:
+                # The scheduler is unknown. An HTTP client would get 404 and register, but the
+                # sender of a queue message gets no response, so register it here.
                 warning = (await schedulers.register(data)).warning
                 program = await schedulers.record_status(scheduler_id, data, sender=sender)
             name = program.monitor.name

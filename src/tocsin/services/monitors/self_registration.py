@@ -240,7 +240,8 @@ class RegistrationService(ScopedService):
                     raise
                 found = await self._find_monitor(scheduler_id)
                 if found is not None:
-                    return found, None  # It registered twice at the same time.
+                    # A concurrent request of the same program has just created the monitor.
+                    return found, None
         raise InvalidInput.of(
             "scheduler_id", "is too similar to the names of other monitors", "name_taken"
         )

@@ -25,7 +25,8 @@ async def create_without_refused(
         except InvalidInput as error:
             named = {re.split(r"[.\[]", problem.field)[0] for problem in error.problems}
             optional = definition.keys() - {"name"}
-            # Without its tags, the monitor may be out of the key's reach.
+            # If the error names no optional field, drop all of them except the tags. Without its
+            # tags, a key that is limited to tags could no longer report to the monitor.
             refused = named & optional or (set() if error.is_name_taken else optional - {"tags"})
             if "name" in named or not refused:
                 raise

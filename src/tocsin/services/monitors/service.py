@@ -143,7 +143,8 @@ class MonitorService(MonitorControls):
         def decide(current: MonitorWithState, now: Millis) -> tuple[Monitor, MonitorUpdate] | None:
             monitor = current.monitor
             before = {"name": monitor.name, **monitor_spec_to_json(monitor.spec)}
-            # Explicit nulls, or the source's values would take their place without an error.
+            # Start with null for each field that the monitor's source sets. If the patch removes
+            # such a field, it is then refused, and not silently filled in from the source again.
             own = () if monitor.entry is None else monitor.entry.fields
             patched = dict.fromkeys(own) | apply_patch(before, patch)
             return self._plan_replacement(patched, calendars, current, now)

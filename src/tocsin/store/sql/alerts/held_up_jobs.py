@@ -51,7 +51,8 @@ def report_held_up_runs(tx: Transaction, keys: Sequence[str], now: Millis) -> No
     pairs = [(run, parent_id) for run, _, parent_id in (key.partition("/") for key in keys)]
     lock_dependencies(tx.conn)
     ids = {"ids": [run for run, _ in pairs]}
-    # Locked, so that a pause of the job sees the alert and ends it.
+    # Lock the runs, so that a concurrent pause of the job waits for this transaction, sees the new
+    # alert and ends it.
     rows = tx.conn.execute(_TRY_LOCK, ids).all()
     runs = {run.id: run for run in map(try_decode_execution, rows) if run is not None}
     locked_by_others = set(tx.conn.scalars(_WAITING, ids)) - {row.id for row in rows}

@@ -47,7 +47,8 @@ def find_incidents(conn: Connection, query: IncidentQuery) -> Page[IncidentView]
     if key is incidents.c.id:
         page = ids.with_only_columns(data).where(*conditions)
     else:
-        # Not a join, which the planner might begin with all incidents.
+        # Use a subquery for each candidate. With a join, the planner might begin by reading all
+        # incidents.
         match = select(data).where(incidents.c.id == key, *conditions).scalar_subquery()
         page = ids.with_only_columns(match.label("data")).where(match.is_not(None))
     page = page.limit(query.limit + 1)
@@ -73,7 +74,8 @@ def _candidate_ids(query: IncidentQuery, key: ColumnElement[str], first: str) ->
     if _is_by_subject(query):
         ids = ids.where(_OWN.subject_id == query.subject)
     elif query.namespace is not None and not _is_few(query):
-        # With a constant namespace, PostgreSQL may scan those of all others by id.
+        # Compare namespace and id as a pair, which forces the index on both. With `namespace = …`,
+        # PostgreSQL may scan the incidents of all namespaces by id.
         place = tuple_(incidents.c.namespace, key)
         ids = ids.where(place >= (query.namespace, first), place < (query.namespace, end))
         return ids.order_by(incidents.c.namespace.desc(), key.desc())
@@ -103,7 +105,8 @@ def _incident_conditions(query: IncidentQuery) -> list[Any]:
     if query.number is not None:
         conditions.append(incidents.c.number == query.number)
     if query.open is False:
-        # An expression, or SQLite may sort all closed incidents by their index.
+        # Write the condition as an expression that no index matches. Otherwise SQLite may read all
+        # closed incidents from their index, and then sort them.
         conditions.append(func.coalesce(incidents.c.closed_at, -1) >= 0)
     if query.severity is not None:
         conditions.append(json_equals(incidents.c.data, "severity", query.severity.value))
@@ -112,7 +115,9 @@ def _incident_conditions(query: IncidentQuery) -> list[Any]:
             conditions.append(incidents.c.namespace == query.namespace)
     elif query.subject is not None:
         subjects = incident_subjects.c
-        named = json_equals(subjects.data, "name", query.subject)  # Also matches deleted subjects.
+        # Match the name that the incident has stored, so that deleted jobs and monitors are found
+        # too.
+        named = json_equals(subjects.data, "name", query.subject)
         same = subjects.subject_id == query.subject if is_id(query.subject) else named
         conditions.append(_has_subject(same))
     if query.any_tags is not None:
@@ -121,7 +126,7 @@ def _incident_conditions(query: IncidentQuery) -> list[Any]:
 
 
 def _has_subject(condition: ColumnElement[bool]) -> ColumnElement[bool]:
-    # Not EXISTS, for which PostgreSQL may read the subjects of all incidents.
+    # Use a scalar subquery. For EXISTS, PostgreSQL may read the subjects of all incidents.
     member = incident_subjects.c
     found = select(member.subject_id).where(member.incident_id == incidents.c.id, condition)
     return found.limit(1).correlate(incidents).scalar_subquery().is_not(None)
@@ -170,7 +175,8 @@ def find_deliveries(conn: Connection, state: IncidentState, limit: int) -> Seque
         # Scan the channel's history since the incident opened, allowing for clock skew.
         page = ids.where(table.id >= min_id_at_time(state.opened_at - MINUTE), mentions)
         if state.closed_at is not None:
-            # The last message can be late, but not by a whole scan.
+            # The last message may be sent some time after the incident closed. Read a limited
+            # number of deliveries beyond that time, instead of the channel's whole later history.
             later = ids.where(table.id >= min_id_at_time(max(state.closed_at, due_at)))
             if end := find_scan_end(conn, later.order_by(table.id)):
                 page = page.where(table.id <= end)
@@ -182,7 +188,8 @@ def delete_deliveries(conn: Connection, before: Millis) -> None:
     """Delete old deliveries channel by channel, which reads none of the others."""
     table, place = deliveries.c, ("", "")
     while True:
-        # After the last possible id of the previous channel.
+        # Skip to the first delivery of the next channel, by comparing with the highest id that the
+        # previous one can have.
         following = tuple_(*deliveries.primary_key) > (*place, LAST_ID)
         first = select(*deliveries.primary_key).where(following).order_by(*deliveries.primary_key)
         if (row := conn.execute(first.limit(1)).first()) is None:
@@ -213,7 +220,7 @@ def last_deliveries(
 ) -> dict[str, Delivery]:
     """Return the last delivery of each channel."""
     found = {}
-    # One index lookup per channel.
+    # Query each channel separately, because that reads only its newest row from the index.
     for name in channels:
         row = conn.scalar(delivery_history_query(namespace, name).limit(1))
         if row is not None:

@@ -29,7 +29,7 @@ from tocsin.store.sql.common.transaction import Transaction
 from tocsin.store.sql.common.upsert import upsert_rows
 
 REVIEW_MARGIN: Millis = 10 * SECOND
-"""Whoever requested a review may have read the clock this much later than the next writer."""
+"""A review due within this time counts as due, since the nodes read their clocks at other times."""
 
 _BY_ID = select(incidents.c.data, incidents.c.id, incidents.c.look_at).where(
     incidents.c.id.in_(bindparam("ids", expanding=True))
@@ -175,7 +175,8 @@ def save_incidents(
             state, entries, policy, errors, now, last_open=(last_open or {}).get(state.id)
         )
         if not reviewed and old and old.look_at is not None and old.look_at <= now + REVIEW_MARGIN:
-            # A review that is due must still happen.
+            # This write is no review, so it must not move a review that is already due into the
+            # future.
             review_at = old.look_at if review_at is None else min(old.look_at, review_at)
         incident_rows.append(_incident_row(after, review_at))
         for entry in scheduled:
@@ -191,7 +192,8 @@ def save_incidents(
     for (namespace, name), time in due.items():
         schedule_channel_check(conn, namespace, name, channels[namespace].get(name), time)
         tx.alerts.wake |= time <= now
-    # A closed incident waits for no recovery.
+    # An incident can be closed while subjects are still down. Release them, so that their next
+    # failure opens a new incident.
     if closed := [state for state in states if not state.open and state.down > 0]:
         conn.execute(
             _RELEASE_SUBJECTS, [{"of": state.id, "at": state.closed_at} for state in closed]

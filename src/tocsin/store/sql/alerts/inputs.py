@@ -67,7 +67,9 @@ def load_grouping_input(
         map(upstream_key, blockers.union(signal.id for signal in signals if signal.trouble))
     )
     if any(signal.late is not None for signal in signals):
-        causes.add(Trouble.LATE.value)  # An overrun by one rule may only be late by its own.
+        # The signal was built with the strictest limits of all rules. Under the job's own rule, a
+        # run that seemed too long may only be late, so load those incidents too.
+        causes.add(Trouble.LATE.value)
     joinable: dict[str, IncidentState] = {}
     for part in sorted_chunks(filter(None, causes)):
         query = select(incidents.c.data).where(text(OPEN), incidents.c.cause.in_(part))
@@ -135,7 +137,8 @@ def _load_monitor_subjects(conn: Connection, ids: Sequence[str]) -> dict[str, Su
             try:
                 found.append(monitor_from_row(row))
             except StoreCorrupt as error:
-                log.error("monitor.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
+                # The message names the monitor, so a traceback would add nothing.
+                log.error("monitor.unreadable", error=str(error))  # noqa: TRY400
     parents: dict[tuple[str, str], str] = {}
     named = {
         (monitor.namespace, monitor.spec.parent)

@@ -84,7 +84,8 @@ _TIMERS = select(timers).where(timers.c.job_id.in_(_IDS))
 _FAILURES = select(health).where(health.c.job_id.in_(_IDS), text(FAILING))
 _member = incident_subjects.c
 _DOWN = select(_member.data).where(_member.subject_id.in_(_IDS), text(STILL_DOWN))
-# Only the column has the time if the incident closed while the subject was down.
+# When each subject's incident was last closed while it was still down. Such a row has
+# `recovered_at` in its column, but not in its JSON.
 _DISMISSED = (
     select(_member.subject_id, func.max(_member.recovered_at))
     .where(_member.subject_id.in_(_IDS), text(NOT_RECOVERED))
@@ -159,7 +160,8 @@ def load_activities(
             runs = _decode(conn.execute(_AWAITING_PARENTS, {"of": job_id}).all())
             activity = replace(activity, awaiting_parents=runs)
         if rule.skipped_percent is not None:
-            # Where successes were deleted, the share of skips would seem higher.
+            # Read only as far back as successful runs are kept. Before that, only the skipped runs
+            # remain, and their share would seem too high.
             first, before = map(min_id_at_time, (load_successes_since(conn, job_id), now + 1))
             rows = conn.execute(_SCHEDULED, {"of": job_id, "first": first, "before": before})
             activity = replace(activity, scheduled=_decode(rows.all()))
@@ -199,7 +201,9 @@ def _with_unfinished_runs(conn: Connection, activity: JobActivity, now: Millis) 
     allowance, of_job = activity.allowance, {"of": activity.job_id, "now": now}
     first = activity.dismissed_at - allowance.wait
     if allowance.queue_moved_at > activity.dismissed_at:
-        first = 0  # The dismissed runs have new deadlines.
+        # The queue has moved since a user closed the incident. That gives its old runs new
+        # deadlines, so they count again.
+        first = 0
     limit = max(RECENT, activity.rule.failures)
     oldest = {**of_job, "first": first - allowance.run_time(running=True), "limit": limit}
     rows = {row.id: row for row in conn.execute(_UNFINISHED, oldest)}
@@ -211,7 +215,8 @@ def _with_unfinished_runs(conn: Connection, activity: JobActivity, now: Millis) 
     deferred = [run.id for run in runs if run.deferred]
     try:
         attempts = load_attempts(conn, deferred) if deferred else []
-    except StoreCorrupt:  # The deadline of the run still applies.
+    except StoreCorrupt:
+        # Go on without the unreadable attempts. The run's own deadline still raises an alert.
         attempts = []
     return replace(
         activity,

@@ -124,7 +124,9 @@ class SqlOutbox(StoreBase, OutboxStore):
             if (message := queue.claim(lease, until)) is not None:
                 messages.append(message)
                 if len(message.parts) > MAX_INCIDENTS // 10:
-                    break  # Keeps the transaction short.
+                    # This message combines many incidents. Leave the other channels to the next
+                    # transaction, to keep this one short.
+                    break
         return messages
 
     @override
@@ -152,7 +154,8 @@ class SqlOutbox(StoreBase, OutboxStore):
         conn = tx.conn
         channel = _lock_leased_channel(conn, message)
         now, error = delivery.at, delivery.error
-        # A channel that cannot edit skips an update, which does not prove that it works.
+        # A channel that cannot edit its messages sends nothing for an update. That is no proof that
+        # the channel works, so it is normally left out of its history.
         skipped = (
             delivery.notification_type is NotificationType.CHANGED
             and reference is None
@@ -286,7 +289,8 @@ class _ChannelQueue:
             stored = entry_from_row(rows.pop(state.id), state)
             entry = after = schedule_notification(state, stored, self._policy, self._now)
             if not (view.state.subjects or entry.needs_resolve):
-                # Newer incidents report all its subjects, and there is no message to update.
+                # All subjects of this incident are down again in newer ones, and the channel has no
+                # message about it to update. Send nothing.
                 after = OutboxEntry(
                     incident_id=state.id,
                     channel=self._name,
@@ -298,9 +302,8 @@ class _ChannelQueue:
                 parts.append(MessagePart(view=view, entry=entry, receipt=receipt))
             entries.append(entry_row(after, self._namespace))
         upsert_rows(conn, notices, entries)
-        _postpone_messages(
-            conn, self._name, list(rows), self._now + MINUTE
-        )  # Unreadable incidents.
+        # The rows that remain belong to incidents that cannot be decoded. Try them again later.
+        _postpone_messages(conn, self._name, list(rows), self._now + MINUTE)
         return parts, digest
 
     def _assign_digest_id(self, batch: MessageBatch, lease: str) -> str:

@@ -27,7 +27,7 @@ from tocsin.store.sql.resources.tables import documents
 log = structlog.stdlib.get_logger("tocsin.store")
 
 FEW_DOCUMENTS = 20
-"""A policy of up to so many is read whole each time."""
+"""A policy with up to this many documents is read whole each time."""
 
 _KINDS = (DocumentKind.CHANNEL, DocumentKind.RULE, DocumentKind.SILENCE, DocumentKind.BOARD)
 _IN_POLICY = documents.c.kind.in_([kind.value for kind in _KINDS])
@@ -40,7 +40,8 @@ _BY_NAMES = _OF_NAMESPACE.where(documents.c.name.in_(bindparam("names", expandin
 _STAMP = (documents.c.kind + " " + documents.c.name + " ").concat(
     cast(documents.c.version, Text) + "@" + cast(documents.c.updated_at, Text)
 )
-# One row, because SQLite's driver waits for the interpreter again after each.
+# The versions of all documents are joined into one row, because SQLite's driver has to wait for the
+# interpreter's lock again after each row.
 _STAMPS = select(func.aggregate_strings(_STAMP, ",")).where(
     documents.c.kind.in_([kind.value for kind in (*_KINDS, DocumentKind.CALENDAR)]), _IN_NAMESPACE
 )
@@ -86,7 +87,8 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
     before, space = cache.get(namespace), {"space": sanitize_text(namespace)}
     known, stamps = {} if before is None else before.parts, None
     if before is not None and len(known) > FEW_DOCUMENTS:
-        # It may have 20 MB, so only what has changed is read.
+        # A large policy may have 20 MB. Compare the versions of its documents, and read only those
+        # that have changed.
         stamps = frozenset(filter(None, (conn.scalar(_STAMPS, space) or "").split(",")))
     if before is None or before.stamps is None or stamps is None:
         rows, parts = conn.execute(_OF_NAMESPACE, space).all(), {}
@@ -123,7 +125,9 @@ def _load_policy(conn: Connection, cache: PolicyCache, namespace: str) -> AlertP
         channels=tuple(by_kind[DocumentKind.CHANNEL]),
     )
     if before is not None and parts == known:
-        policy = before.policy  # It has its index already.
+        # Nothing has changed, so keep the old policy object, whose index of patterns is slow to
+        # build.
+        policy = before.policy
     cache[namespace] = CachedPolicy(policy, parts, stamps)
     return policy
 
@@ -133,7 +137,8 @@ def _find_changed_names(policy: AlertPolicy, stamps: Iterable[str]) -> set[str]:
     changed = [stamp.split(" ") for stamp in stamps]
     names = {name for _, name, _ in changed}
     if any(kind == DocumentKind.CALENDAR for kind, _, _ in changed):
-        # Its edit changes silences without giving them a new version.
+        # An edit of a calendar changes the silences that use it without giving them a new version,
+        # so read all recurring ones again.
         names.update(silence.name for silence in policy.silences if silence.recurring is not None)
     return names
 
@@ -145,7 +150,8 @@ def _parse_document(kind: str, name: str, text: str) -> Rule | Silence | BoardRo
             return rule_from_json(name, data)
         return _parse_silence(name, data) if kind == DocumentKind.SILENCE else _parse_board(data)
     except UNREADABLE as error:
-        log.error(  # noqa: TRY400  # it names the document
+        # The log line names the document, so a traceback would add nothing.
+        log.error(  # noqa: TRY400
             "document.unreadable", kind=kind, name=name, error=repr(error)
         )
         return None
@@ -159,5 +165,7 @@ def _parse_board(data: Mapping[str, Any]) -> BoardRoute:
 def _parse_silence(name: str, data: Mapping[str, Any]) -> Silence:
     silence = silence_from_json(name, data)
     if silence.recurring is not None:
-        zone_offsets(silence.recurring.timezone)  # Raises if the time zone is unknown.
+        # Raise here if this node does not know the time zone, and not later while an alert is
+        # evaluated.
+        zone_offsets(silence.recurring.timezone)
     return silence

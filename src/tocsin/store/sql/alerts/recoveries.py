@@ -56,7 +56,9 @@ _LATEST_FAILURES = (
         *_IN_RANGE,
         text(NO_BACKFILL),
         _row.state == State.FAILED.value,
-        _row.id < bindparam("before"),  # Later ones are from a clock that has been set back.
+        # Runs with later ids were created while the clock was ahead, and must not block the
+        # recovery.
+        _row.id < bindparam("before"),
         _row.id.not_in(_IDS),
     )
     .order_by(func.coalesce(_row.original_fire_time, _row.fire_time).desc())
@@ -193,7 +195,9 @@ def settle_lost_periods(
     for row in lock_deadlines(conn, results):
         result = results[row.job_id]
         if result.state is State.FAILED and row.replaced:
-            continue  # Replaced runs and failures add up until a success.
+            # Replaced runs count as failures towards a rule's threshold, so their count is kept
+            # until a success.
+            continue
         settled.append(row.job_id)
         if (lost := lost_periods(row)) is not None:
             remaining += _load_other_losses(conn, result, lost)
@@ -234,7 +238,8 @@ def end_alerts_of_waits(tx: Transaction, runs: Sequence[Execution]) -> None:
         if execution.reason is Reason.NOT_NEEDED
     }
     behind = settle_lost_periods(tx.conn, standbys, check_again=False)
-    # The problem may not be in an incident yet, so each signal says which ones it ends.
+    # The job's problem may still be a signal of this transaction, so it cannot be looked up. Each
+    # recovery therefore lists the types of problem that it ends.
     signals = [
         replace(recovery_signal(run), ends=(Trouble.MISSED, Trouble.LATE))
         for run in standbys.values()

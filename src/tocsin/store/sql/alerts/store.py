@@ -162,7 +162,8 @@ class SqlAlerts(StoreBase, AlertStore):
     @override
     @write_transaction
     def record_overruns(self, tx: Transaction, found: Mapping[str, Signal]) -> None:
-        # Locked, so that the result's transaction sees the signal and reports the recovery.
+        # Lock the runs, so that a concurrent result waits for this transaction, sees the new alert
+        # and reports the recovery.
         live = select(executions.c.id).where(text(LIVE), text(NO_BACKFILL))
         for ids in sorted_chunks(found):
             locked = live.where(executions.c.id.in_(ids)).with_for_update(skip_locked=True)

@@ -107,7 +107,8 @@ def _select_unchecked_work(*conditions: Any) -> Any:
 
 
 _STALLED = _select_unchecked_work()
-# A node reports the late calls that it is making.
+# Leave out the runs that a node has claimed for their first attempt. That node reports them itself
+# if they start late.
 _DELAYED = _select_unchecked_work(or_(executions.c.owner.is_(None), executions.c.attempt_count > 0))
 _DEADLINES = select(job_deadlines).where(
     text(UNCHECKED), job_deadlines.c.check_at <= bindparam("now")
@@ -115,7 +116,8 @@ _DEADLINES = select(job_deadlines).where(
 
 _FAILING_JOBS = select(health).where(
     text(FAILING),
-    # Not if this series of failures has an incident, or had one that a user closed.
+    # Leave a job out if its present series of failures has an open incident, or had one that a user
+    # closed.
     last_incident_end(health.c.job_id) < health.c.since,
     job_is_active(health.c.job_id),
     or_(
@@ -211,7 +213,8 @@ def _late_jobs(conn: Connection, now: Millis, cache: PolicyCache) -> list[str]:
 
 def check_stalled_jobs(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     """Check jobs now, and again whenever one of their runs may be overdue."""
-    # Locked, so that a concurrent pause sees the alert and ends it.
+    # Lock the jobs, so that a concurrent pause waits for this transaction, sees the new alert and
+    # ends it.
     active = select(jobs.c.id).where(jobs.c.id.in_(ids), _IS_ACTIVE)
     locked = tx.conn.scalars(
         active.with_for_update(read=True, key_share=True, skip_locked=True)
@@ -231,10 +234,12 @@ def check_deadlines(tx: Transaction, ids: Sequence[str], now: Millis) -> None:
     conn = tx.conn
     job_id = job_deadlines.c.job_id
     query = _DEADLINES.add_columns(job_is_active(job_id).label("active")).where(job_id.in_(ids))
-    # A result locks the row too, which orders this check and that result.
+    # Storing a run's result locks the same row, so this check happens either wholly before or
+    # wholly after that result.
     locked = query.with_for_update(of=job_deadlines, skip_locked=True)
     rows = conn.execute(locked, {"now": now}).all()
-    # A check cannot see a stored failure, so it would not report the recovery. It stays due.
+    # A failure that still waits in the table `signals` is in no incident yet, so this check could
+    # not report its recovery. Leave such a job due for the next sweep.
     deferred = find_deferred_subjects(conn, ids)
     active = [row.job_id for row in rows if row.active and row.job_id not in deferred]
     done = [row.job_id for row in rows if not row.active]
@@ -334,7 +339,8 @@ def report_down_monitors(tx: Transaction, ids: Sequence[str], now: Millis) -> No
         try:
             monitor, state = monitor_from_row(row), MONITOR_STATE.load(row.data)
         except StoreCorrupt as error:
-            log.error("monitor.unreadable", error=str(error))  # noqa: TRY400  # no traceback needed
+            # The message names the monitor, so a traceback would add nothing.
+            log.error("monitor.unreadable", error=str(error))  # noqa: TRY400
             continue
         signal = rebuild_down_signal(monitor, state, row.left_at, now)
         if signal is None:

@@ -12,7 +12,8 @@ from sqlalchemy import (
 from tocsin.store.sql.common.columns import Id, Name, metadata, partial_index
 from tocsin.store.sql.monitors.tables import CHECK_SCHEDULED
 
-# Deferred signals and pause requests. `at` is roughly the time, strictly increasing per subject.
+# The signals that could not be applied yet, and the requests of rules to pause jobs. `at` orders a
+# subject's signals: it is about their time, but always increases.
 signals = Table(
     "signals",
     metadata,
@@ -123,7 +124,8 @@ partial_index("channel_states_due", channel_states.c.due_at, where=HAS_WORK)
 
 UNCHECKED = "check_at IS NOT NULL"
 
-# The jobs that the sweep checks. With `ended_at`, a row also stands for `LostPeriods`.
+# The jobs that the periodic sweep checks for overdue runs. If `ended_at` is set, the job has
+# skipped or cancelled runs that no success has made up for (`LostPeriods`).
 job_deadlines = Table(
     "job_deadlines",
     metadata,

@@ -93,7 +93,8 @@ def process_signals(
         try:
             conn.exec_driver_sql("ROLLBACK TO SAVEPOINT alarm")
         except SQLAlchemyError:
-            raise error from None  # The error aborted the whole transaction.
+            # The error has aborted the whole transaction, so the caller cannot commit either.
+            raise error from None
         log.exception("alarm.put_off", subjects=len(ids), first=ids[0])
         done = False
     conn.exec_driver_sql("RELEASE SAVEPOINT alarm")

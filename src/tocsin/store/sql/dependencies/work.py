@@ -74,12 +74,15 @@ def note_changed_runs(tx: Transaction, runs: Sequence[Execution], now: Millis) -
     for run in runs:
         at = max(now, run.finished_at or 0)
         for need in run.parent_wait.needs if run.parent_wait else ():
-            if need.standby:  # Its result may do the monitor's period.
+            # A standby's success counts as the result of its monitor's period, so the runs that
+            # wait for that monitor must be checked too.
+            if need.standby:
                 tx.dependency_work(at).mark_changed(need.id, need.period or 0, MAX_INSTANT)
         is_unscheduled = kinds.get(run.job_id) == OnDemand.name
         if is_unscheduled or (run.job_id in kinds and run.counts_for_children):
             _note_changed_run(tx.dependency_work(at), run, is_unscheduled=is_unscheduled)
-    # A user's run of a standby has no record of a wait.
+    # A standby that a user has run for a past time records no wait, and so names no period. Check
+    # all runs that wait for its monitors.
     for part in sorted_chunks(run.job_id for run in runs if run.original_fire_time):
         for monitor_id in tx.conn.scalars(_MONITOR_PARENTS, {"ids": part}):
             at = max(now, *(run.finished_at or 0 for run in runs))

@@ -31,7 +31,9 @@ def has_caught_up_after_outage(conn: Connection, now: Millis) -> bool:
     """Return whether the nodes have had time to start the runs that an outage delayed."""
     running_at = get_metadata(conn, LAST_AVAILABLE_AT)
     if running_at is None or now - int(running_at) > SHORTEST_OUTAGE:
-        return False  # An outage has just ended, and is not recorded yet.
+        # No node has recorded lately that it is running, so an outage has just ended and has no row
+        # yet.
+        return False
     recent = [Outage(start=start, end=end) for start, end in conn.execute(_LAST_OUTAGES)]
     return not recent or abs(now - recent[0].end) >= grace_after_outage(*recent)
 

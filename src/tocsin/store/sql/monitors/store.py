@@ -77,7 +77,7 @@ from tocsin.store.sql.monitors.tables import (
 )
 from tocsin.store.sql.sources.rows import SourceLookup
 
-# Prebuilt: building these statements takes longer than running them.
+# These statements are built once, because building them takes longer than running them.
 _DUE = (
     FIND_MONITORS.where(text(CHECK_SCHEDULED), watches.c.look_at <= bindparam("now"))
     .order_by(watches.c.look_at, watches.c.monitor_id)
@@ -186,7 +186,8 @@ class SqlMonitors(StoreBase, MonitorStore):
         conn = tx.conn
         if not is_id(monitor_id):
             return False
-        # Lock `watches` first, like all other writers.
+        # Lock the monitor's state in `watches` before its definition. All writers use that order,
+        # which avoids deadlocks.
         if (row := conn.execute(LOCK_MONITORS.where(monitors.c.id == monitor_id)).first()) is None:
             return False
         delete_locked_monitor(tx, row, now)
